@@ -41,12 +41,16 @@ def connect(
     account: str | os.PathLike[str] | None = None,
     timeout: float = 60,
     plain_http: bool = False,
+    sample: int | str | None = None,
     **options: Any,
 ) -> Cluster:
     """Connects to a cluster, given the URL of any of its coordinators (by default, $SHEAF_SERVER).
 
     `account` is your key file. It defaults to the `sheaf` command's key, which is created if necessary.
     `timeout` is how many seconds to wait for the cluster. For other keywords, see `Cluster.options`.
+
+    `sample` is how many of each job's tasks this machine recomputes before it returns any result (by default,
+    $SHEAF_SAMPLE or 3 %). With "off", results arrive one by one, on the volunteers' word.
     """
     server = server or os.environ.get("SHEAF_SERVER")
     if not server:
@@ -57,6 +61,8 @@ def connect(
     if plain_http:
         flags.append("--plain-http")
     call("job", "list", *flags)  # a wrong address is told here, not at the first job
+    if sample is not None or (sample := os.environ.get("SHEAF_SAMPLE")):
+        flags.append(f"--sample={'off' if sample in (0, '0') else sample}")
     return Cluster(flags, None, options)
 
 
@@ -312,7 +318,7 @@ class Cluster(Executor):
         if self._server:
             runtime: dict[str, Any] = {"native": True} if job.native else {"stack": sorted(job.luggage.modules.stack)}
             reach = reach_flag(self._server, {**self._options, **runtime})
-            submitted = call("job", "submit", file, "--yes", reach, *self._server)
+            submitted = call("job", "submit", file, "--yes", "--attend", reach, *self._server)
             id, job.shared = submitted["job"], submitted["tasks"] if "calls" in submitted else 0
             command = ["job", "table", id]
         else:

@@ -43,7 +43,7 @@ class Followed(abc.ABC):
     """The ID to pass to `Cluster.job`. For a local job, this is its results directory."""
     name: str
     state: str
-    """One of "running", "done", "cancelled" and "stopped" (it cannot continue from the results that it depends on)."""
+    """One of "running", "done", "cancelled" and "stopped" (it has wrong results, or cannot use those it depends on)."""
 
     def __init__(
         self, id: str, name: str, command: Sequence[str], server: Sequence[str], job: Job | None, quiet: bool
@@ -81,11 +81,14 @@ class Followed(abc.ABC):
             for line in self._lines():
                 self._read(line)
         except Exception as error:  # noqa: BLE001 - it is raised where somebody waits
-            if self.state == "running":  # later, it only says that tasks failed
+            code = getattr(error, "code", None)
+            if code == "check_failed":
+                self._error, self.state = Error(str(error), code=code), "stopped"
+            elif self.state == "running":  # later, it only says that tasks failed
                 again = f'\nThe job may still be running. Reattach with: cluster.job("{self.id}")'
-                self._error = Error(f"{error}{again if self._server else ''}", code=getattr(error, "code", None))
+                self._error = Error(f"{error}{again if self._server else ''}", code=code)
         try:
-            if self.state == "stopped":
+            if self.state == "stopped" and not self._error:
                 self._error = explained(self.id, self._server, line)
         except Exception as error:  # noqa: BLE001 - the same
             self._error = Stopped(f"{self.name} has stopped, and the reason cannot be read: {error}")

@@ -20,7 +20,7 @@ class Handover:
         self._table = cluster.map_rows(self._runner, [{"call": step} for step in steps])
 
     def __iter__(self) -> Iterator[Row]:
-        """Yields every step's row as it arrives."""
+        """Yields every step's row."""
         missing = len(self._table)
         for row in self._table:
             missing -= 1

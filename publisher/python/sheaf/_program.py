@@ -7,6 +7,7 @@ import contextlib
 import functools
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -62,8 +63,10 @@ def _error(report: dict[str, Any]) -> Error:
 class Command:
     """A running command. Iterating gives the JSON that it prints, and raises what it refuses."""
 
-    def __init__(self, *args: str, before_note: Callable[[str], None] | None = None) -> None:
-        self._before_note = before_note
+    def __init__(self, *args: str, before_note: Callable[[str], None] | None = None, follows: bool = True) -> None:
+        self._before_note, self._follows = before_note, follows
+        if args[1] in ("show", "cancel"):  # they take every other flag of a connection
+            args = tuple(arg for arg in args if not arg.startswith("--sample="))
         program = os.environ.get("SHEAF_PROGRAM") or _installed() or shutil.which("sheaf") or "sheaf"
         try:
             self._process = subprocess.Popen(
@@ -89,11 +92,21 @@ class Command:
         """Notes go through sys.stderr, which is what a notebook shows."""
         for line in self._process.stderr or ():
             self._said.append(line)
-            if self.stop.alive and OWN_TABLE not in line and line not in _said_once:
+            if self.stop.alive and OWN_TABLE not in line and self._is_news(line):
                 with contextlib.suppress(OSError, ValueError):  # closed
                     if self._before_note:
                         self._before_note(line)
                     sys.stderr.write(line)
+
+    def _is_news(self, line: str) -> bool:
+        """Only a job's follower reports its sample. Jobs without a progress bar report each kind of outcome once."""
+        if "Sample on this machine:" not in line:
+            return line not in _said_once
+        kind = line if self._before_note else re.sub(r"job \w+|[\d,.]+", "", line)
+        if not self._follows or kind in _said_once:
+            return False
+        _said_once.add(kind)
+        return True
 
     def __iter__(self) -> Iterator[Any]:
         with self._process as process:
@@ -104,6 +117,7 @@ class Command:
                         raise _error(answer)
                     yield answer
                 process.wait()
+                self._relay.join()  # stopping would drop the last notes
             finally:
                 self.stop()
                 self._relay.join()
@@ -113,4 +127,4 @@ class Command:
 
 def call(*args: str) -> Any:
     """Runs a command to its end, and returns the last value that it printed."""
-    return [{}, *Command(*args)][-1]
+    return [{}, *Command(*args, follows=False)][-1]

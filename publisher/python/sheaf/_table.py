@@ -41,6 +41,7 @@ class Table(Followed):
         self._shared = job.shared if job else 0
         self._in_parts = False  # whether some rows come from other jobs, or will
         self._calls_in_first_task = 0
+        self._provisional = bool(server) and "--sample=off" not in server
         self._warned = False
         self._renamed: set[str] = set()  # the results whose new title has been reported
         self._rows: dict[int, Row] = {}
@@ -120,7 +121,14 @@ class Table(Followed):
             text += " or for earlier jobs" if self._job and self._job.after else ""
         return text, done, self._tasks
 
+    def _await_sample(self, deadline: float | None = None) -> None:
+        """Until the job has ended, its sample may replace any row, even one that is final or has failed."""
+        if self._provisional:
+            self._wait_for(lambda: False, deadline)
+            self._provisional = False
+
     def _at(self, index: int, deadline: float | None = None) -> Row:
+        self._await_sample(deadline)
         row = self._rows.get(index)
         if row is not None and row.state != "waiting":
             return row
@@ -137,7 +145,8 @@ class Table(Followed):
         return self._tasks
 
     def __iter__(self) -> Iterator[Row]:
-        """Yields each row once, as soon as its result is accepted or its task has failed."""
+        """Yields each row once, after the job's sample. Without a sample, it yields rows as they arrive."""
+        self._await_sample()
         seen: set[int] = set()
         read = 0
 
@@ -165,7 +174,7 @@ class Table(Followed):
         return self._at(range(len(self) or len(self.wait()))[key])  # a job that waits for others has no tasks yet
 
     def rows(self, *, wait: bool = True) -> list[Row]:
-        """Returns all rows in task order. With `wait=False`, returns only the rows available so far."""
+        """Returns all rows in task order. With `wait=False`, returns the rows so far, which a sample may replace."""
         if wait:
             return [self._at(index) for index in range(len(self.wait()))]
         with self._changed:

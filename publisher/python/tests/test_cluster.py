@@ -81,9 +81,9 @@ class Machines:
         self.start(name, "sheaf", "coordinator", *flags, *way)
         until(lambda: len(self.get("/v1/cluster").get("members", ())) == len(self.urls))
 
-    def volunteer(self, name):
+    def volunteer(self, name, *more):
         flags = ["--data", name, "--account", f"{name}.key", "--allow", "all", "--cores", "1", "--page", "off"]
-        self.start(name, "sheaf", "client", "--join", self.urls["n1"], *flags)
+        self.start(name, "sheaf", "client", "--join", self.urls["n1"], *flags, *more)
 
 
 @pytest.fixture(scope="module")

@@ -1,0 +1,107 @@
+"""The sample that certifies a job, on a real cluster whose volunteers lie."""
+
+import os
+import signal
+
+import pytest
+from test_cluster import PATIENCE, Machines, until
+
+import sheaf
+
+SQUARES = [n * n for n in range(4)]
+SAMPLE_LINE = "Sample on this machine:"
+
+
+def square(n):
+    return n * n
+
+
+@pytest.fixture(scope="module")
+def all_machines(tmp_path_factory):
+    machines = Machines()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.chdir(tmp_path_factory.mktemp("liars"))
+        patch.setenv("XDG_DATA_HOME", os.getcwd())
+        patch.setenv("SHEAF_EAGER", "1")
+        patch.delenv("SHEAF_SAMPLE", raising=False)
+        try:
+            machines.coordinator("n1")
+            patch.setenv("SHEAF_SERVER", machines.urls["n1"])
+            for name in ("liar1", "liar2"):
+                machines.volunteer(name, "--lie", "100", "--lie-seed", "1")
+            yield machines
+        finally:
+            for process in machines.processes.values():
+                process.kill()
+                process.wait()
+
+
+@pytest.fixture
+def connect(all_machines, request, monkeypatch):
+    """Connects with a new account, since a conviction holds for all jobs of one publisher."""
+    monkeypatch.setattr(sheaf._program, "_said_once", set())
+    return lambda **options: sheaf.connect(account=f"{request.node.name}.key", **options)
+
+
+# The first tests have only the liars. Honest volunteers join in test_wrong_results_are_replaced.
+
+
+def test_without_a_sample_the_liars_win(connect, capsys):
+    cluster = connect(sample=0)
+    table = cluster.map(square, n=range(4)).wait(PATIENCE)
+    assert [row.get("value") for row in table] != SQUARES
+    assert cluster.job(table.id).wait(PATIENCE).state == "done"
+    assert SAMPLE_LINE not in capsys.readouterr().err
+
+
+def test_everybody_lies(connect):
+    cluster = connect()
+    table, future = cluster.map(square, n=range(4)), cluster.submit(square, 3)
+    run = cluster.rounds(lambda state, n: state + n, lambda state, results: sum(results), start=1, rounds=1, n=[1, 2])
+    for read in (
+        lambda: future.result(PATIENCE),
+        table.results,
+        lambda: table[0],
+        lambda: next(iter(table)),
+        run.result,
+    ):
+        with pytest.raises(sheaf.Error) as caught:
+            read()
+        assert caught.value.code == "check_failed"
+        assert "may still be running" not in str(caught.value)
+    assert table.state == run.state == "stopped"
+
+
+def test_wrong_results_are_replaced(all_machines, connect, capsys):
+    cluster = connect()
+    table, in_order = cluster.map(square, n=range(4)), cluster.map(square, range(4))
+    future = cluster.submit(square, 3)
+    until(lambda: "came out differently" in capsys.readouterr().err)
+    all_machines.volunteer("honest1")
+    all_machines.volunteer("honest2")
+    assert [row.result() for row in table] == table.results() == list(in_order) == SQUARES
+    assert future.result(PATIENCE) == 9
+
+
+def test_the_sample_is_reported_once(all_machines, connect, capsys):
+    for name in ("liar1", "liar2"):
+        all_machines.processes[name].send_signal(signal.SIGTERM)
+        all_machines.processes[name].wait()
+    cluster = connect(sample=2)
+    for _ in range(2):
+        cluster.map(square, n=range(4), chunksize=1).plot("n", "value")
+        said = capsys.readouterr().err
+        assert (said.count(SAMPLE_LINE), said.count("2 of 4 tasks were recomputed")) == (1, 1)
+
+    assert [cluster.submit(square, n).result(PATIENCE) for n in range(4)] == SQUARES
+    assert capsys.readouterr().err.count(SAMPLE_LINE) == 1
+
+    run = cluster.rounds(lambda state, n: state + n, lambda state, results: sum(results), start=1, rounds=2, n=[1, 2])
+    assert [round.result() for round in run] == [5, 13]
+    assert capsys.readouterr().err.count(SAMPLE_LINE) == 1
+
+
+def test_a_bad_size_is_refused(connect):
+    with pytest.raises(sheaf.Error) as caught:
+        connect(sample=-1).map(square, n=1)
+    assert caught.value.code == "usage"
