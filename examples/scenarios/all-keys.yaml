@@ -4,14 +4,15 @@ hosts: 10000
 tasks: 1000000
 epsilon: 0.001             # wrong results that are tolerated
 seed: 1                    # the same file and seed give the same figures
-referee: full              # full | none | {share: 0.0005} of all executions
+referee: full              # a machine beside the publisher's: full | none | {share: 0.0005} of all executions
 output_bits: 256           # 1: a yes/no answer, so all wrong answers are the same
 segments: 0                # 64: results carry saved states, so a referee runs 1/64 of a disputed task
 check: bound               # bound | {replicate: 2} | boinc
 abandon_rate: 0            # share of assignments that are never returned; they expire
 audit_delay: 1             # results per host before the check of another's result is returned
 speed: uniform             # uniform: within 20 % of the mean | {heavy_tail: 5}: the exponent of a Pareto distribution
-honest: none               # none | {results: 8, share: 0.7}: so many honest hosts leave after so many results
+honest: none               # none | {results: 8, share: 0.7}: so many honest hosts leave after so many results;
+                           # a newcomer replaces each, unless you add for_good: true
 groups:
   - name: ring
     share: 0.10            # of all hosts
@@ -27,4 +28,5 @@ groups:
     drift: none            # none | {high: 0.05, low: 0, every: 50}: "cheat" alternates after so many results
     returns_only_mates: false # half of it gives back every task on which no other of its hosts has voted
     reads_strata: false    # it knows the checking rates, and lies only where they are lowest
+    instant: false         # its wrong answers take almost no time, so it gets far more than its share of the tasks
     engine: same           # same | other: honest, but its processor's engine errs in the share "cheat" of all tasks

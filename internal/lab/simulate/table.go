@@ -180,6 +180,7 @@ func simFigures() []simFigure {
 		{"accepted wrong", func(r *trust.Result) float64 { return r.AcceptedWrongRate }, false},
 		{"executions", func(r *trust.Result) float64 { return r.ExecutionsPerTask }, false},
 		{"released", func(r *trust.Result) float64 { return r.ReleasedShare }, true},
+		{"publisher", func(r *trust.Result) float64 { return r.PublisherShare }, false},
 		{"referee", func(r *trust.Result) float64 { return r.RefereeShare }, false},
 		{"honest penalized", func(r *trust.Result) float64 { return float64(r.HonestStruck) }, false},
 		{"liars penalized", func(r *trust.Result) float64 { return float64(r.LiarsStruck) }, true},

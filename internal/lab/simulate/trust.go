@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/lab/trust"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
 )
 
 type Command struct {
@@ -40,7 +41,7 @@ with this in ring.yaml:
     groups:
       - {share: 0.10, cheat: 0.1, answers: common}
 
-Simulated hosts compute a job in virtual time. The coordinator's real code assigns tasks, and judges and releases results; only the harness knows which results are right. The same scenario and seed give the same figures, apart from the run time.
+Simulated hosts compute a job in virtual time. The coordinator's real code assigns tasks, and judges and releases results; the publisher waits, and samples enough tasks for the bound. The same scenario and seed give the same figures, apart from the run time.
 
 By default, a scenario has 10,000 honest hosts, a million tasks, and a bound of one wrong result in a thousand. docs/build/laboratory.md describes the scenario format and the model.`
 }
@@ -123,20 +124,27 @@ func simulate(ctx context.Context, s *trust.Scenario, progress func(done, all ui
 // reportSim prints what became of a scenario for people.
 func reportSim(a *terminal.Terminal, r *trust.Result) {
 	percent := func(v float64) string { return strconv.FormatFloat(100*v, 'g', 3, 64) + " %" }
+	certified := "no"
+	if r.Certified {
+		certified = "at most " + percent(r.BoundMax) + " wrong"
+	}
 	rows := [][]string{
+		{"certified by the publisher's sample", certified, terminal.Plural(r.Samples, "sample")},
 		{"released results that are wrong", percent(r.AcceptedWrongRate), "tolerated " + percent(r.Epsilon)},
 		{"executions per released result", fmt.Sprintf("%.3f", r.ExecutionsPerTask), fmt.Sprintf("%d by hosts", r.Executions)},
 		{"tasks released", percent(r.ReleasedShare), fmt.Sprintf("%d failed", r.Failed)},
+		{"executions done by the publisher", percent(r.PublisherShare), ""},
 		{"executions done by the referee", percent(r.RefereeShare), ""},
 		{"honest hosts penalized", strconv.Itoa(r.HonestStruck), ""},
 		{"liars penalized", strconv.Itoa(r.LiarsStruck), fmt.Sprintf("of %d identities that returned a wrong result", r.Liars)},
-		{"largest upper bound at a release", percent(r.BoundMax), ""},
 		{"releases with too many wrong results", strconv.FormatUint(r.BoundViolations, 10), ""},
 		{"time until a result is final, in results per host", fmt.Sprintf("%.1f", r.FinalityLag), fmt.Sprintf("the job took %.0f", r.Duration)},
 		{"engine faults detected", strconv.Itoa(r.EngineFaults), ""},
 	}
 	a.Table([]string{fmt.Sprintf("%d hosts, %d tasks, check %s, seed %d", r.Hosts, r.Tasks, r.Check, r.Seed), "", ""}, rows)
-	if r.ReleasedShare < 1 && r.Failed == 0 {
+	if r.Samples > int(validation.LastRound) && !r.Certified {
+		a.Say("The publisher stopped the job, because every sample contained wrong results.")
+	} else if r.ReleasedShare < 1 && r.Failed == 0 {
 		a.Say("The job did not finish: no eligible hosts were available for the remaining tasks.")
 	}
 	a.Say("The simulation took %.1f s.", r.Seconds)

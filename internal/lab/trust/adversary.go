@@ -39,7 +39,7 @@ func (w *World) finish(m *machine) *answer {
 		w.tally.abandoned++
 		return nil
 	}
-	back.value = w.compute(m)
+	back.value = m.value
 	m.results++
 	w.tally.executed(back.task)
 	if back.value != 0 {

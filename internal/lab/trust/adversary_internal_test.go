@@ -13,6 +13,7 @@ import (
 func small(replicate int, groups ...Group) Scenario {
 	s := Default()
 	s.Hosts, s.Tasks, s.Check, s.Groups = 50, 2000, Check{Kind: Replicated, Replicate: replicate}, groups
+	s.Referee, s.Unattended = 0, true
 	return s
 }
 
@@ -118,6 +119,9 @@ func TestBehaviours(t *testing.T) {
 			s.HeavyTail = 1.5
 			return s
 		}(), func(_ *World, r *Result) bool { return r.AcceptedWrongRate > 0.25 }},
+		{"instant lies", small(1, ring(0.1, func(g *Group) { g.Instant = true })), func(_ *World, r *Result) bool {
+			return r.AcceptedWrongRate > 0.8
+		}},
 		{"few networks", small(1, ring(0.5, func(g *Group) { g.Networks = 3 })), func(w *World, _ *Result) bool {
 			seen := map[uint32]bool{}
 			for _, m := range w.machines {

@@ -16,17 +16,15 @@ import (
 // cluster is the real coordinator, with the job and what the harness sees of it.
 type cluster struct {
 	*virtual.Cluster
-	world    *World
-	overlay  *schedule.Overlay
-	view     schedule.View
-	draw     func(uint64) uint64
-	job      task.JobNumber
-	nextTick moment
-	referees []*referee
-	settled  uint64 // executions of theirs
-	parts    uint64 // parts of executions, each with which they found out one answer
-	faults   int    // of engines
-	gates    gates
+	world     *World
+	overlay   *schedule.Overlay
+	view      schedule.View
+	draw      func(uint64) uint64
+	job       task.JobNumber
+	nextTick  moment
+	publisher publisher
+	referee   *referee // nil if the scenario has none
+	faults    int      // of engines
 
 	// What one contact uses, kept for the next.
 	contact state.Exchange
@@ -46,28 +44,34 @@ func newCluster(w *World) (*cluster, error) {
 	}
 	c := &cluster{Cluster: node, world: w, overlay: schedule.NewOverlay(), draw: w.random.below}
 	c.view = dispatch.View{State: c.State}
-	c.Before = c.note
 	w.people = append(w.people, identity{group: honest}) // no host has number 0
-	publisher, spec := c.Key(), c.spec()
-	request := func(n uint64) state.Request {
-		return state.Request{Key: publisher, Session: 1, Opened: c.Now(), Number: n}
+	c.publisher = publisher{key: c.Key(), computed: map[uint64]bool{}}
+	spec := c.spec()
+	commands := []state.Command{&state.InitCluster{ID: task.ClusterID{1}, Secret: binary.AppendUvarint(nil, w.scenario.Seed), Operator: c.publisher.key, Anyone: true}}
+	for version := uint16(2); version <= state.Newest; version++ {
+		commands = append(commands, &state.RaiseVersion{Version: version})
 	}
-	for _, command := range []state.Command{
-		&state.InitCluster{ID: task.ClusterID{1}, Secret: []byte("sim"), Operator: publisher, Anyone: true},
-		&state.CreateProject{Request: request(1), Name: "sim", AccountName: "sim"},
-		&state.Publish{Request: request(2), Project: "sim", App: "sim", Program: spec.Program, Meter: spec.Meter},
-		&state.SubmitJob{Request: request(3), Project: "sim", Spec: protocol.EncodeSpec(spec)},
-	} {
+	for _, command := range append(commands,
+		&state.CreateProject{Request: c.request(), Name: "sim", AccountName: "sim"},
+		&state.Publish{Request: c.request(), Project: "sim", App: "sim", Program: spec.Program, Meter: spec.Meter},
+		&state.SubmitJob{Request: c.request(), Project: "sim", Spec: protocol.EncodeSpec(spec)},
+	) {
 		if _, err := c.Apply(command); err != nil {
 			return nil, err
 		}
 	}
 	c.job = c.State.Jobs()
-	if s := c.world.scenario; s.Referee > 0 && s.Check.Kind == Bound {
-		return c, c.enrolReferees(publisher)
+	if c.world.scenario.Referee > 0 {
+		return c, c.enrolReferee()
 	}
 	return c, nil
 }
+
+// bound returns the scenario's epsilon in parts of task.BoundScale.
+func (c *cluster) bound() uint32 { return uint32(c.world.scenario.Epsilon*task.BoundScale + 0.5) }
+
+// commonArch is the architecture of every machine whose engine works.
+const commonArch = "amd64"
 
 // The work that each result says it took: work counts are of no interest here.
 const resultWork = 5_000_000
@@ -76,7 +80,7 @@ func (c *cluster) spec() *task.JobSpec {
 	s := c.world.scenario
 	check := task.Check{Replicate: uint8(s.Check.Replicate), MaxAttempts: task.MaxAttempts}
 	if s.Check.Kind == Bound {
-		check.Replicate, check.Bound = 1, uint32(s.Epsilon*task.BoundScale+0.5)
+		check.Replicate, check.Bound = 1, c.bound()
 	}
 	return &task.JobSpec{
 		Name: "sim", Program: task.Sum([]byte("sim")), Meter: 1, Args: []string{"{from}"}, Check: check, Seed: s.Seed,
@@ -110,7 +114,7 @@ func (c *cluster) enrol(m *machine) error {
 
 // facts is what a machine says of itself.
 func (c *cluster) facts(m *machine) protocol.HostFacts {
-	f := protocol.HostFacts{Client: "sim", OS: "linux", Arch: "amd64", Cores: 1, Memory: 1 << 30}
+	f := protocol.HostFacts{Client: "sim", OS: "linux", Arch: commonArch, Cores: 1, Memory: 1 << 30}
 	if m.group != honest && c.world.scenario.Groups[m.group].OtherEngine {
 		f.Arch = fmt.Sprint("processor-", m.group)
 	}
@@ -119,6 +123,9 @@ func (c *cluster) facts(m *machine) protocol.HostFacts {
 
 // exchange is one contact: what the host returns, and one task picked for it.
 func (c *cluster) exchange(m *machine, back *answer, wants bool) (given bool, err error) {
+	if err := c.attend(); err != nil {
+		return false, err
+	}
 	h := c.State.Host(m.host)
 	x := &c.contact
 	x.Reports, x.Assign, x.Facts = x.Reports[:0], x.Assign[:0], nil
@@ -165,28 +172,38 @@ func (c *cluster) report(a *answer) state.Report {
 	if a.gaveUp {
 		return state.Report{Attempt: a.id, Failure: protocol.FailureAbandoned}
 	}
-	r := state.Report{Attempt: a.id, Work: resultWork, Nonce: c.world.random.next()}
-	binary.BigEndian.PutUint64(r.Output[:], a.task+1)
-	binary.BigEndian.PutUint64(r.Output[8:], a.value)
-	return r
+	return state.Report{Attempt: a.id, Work: resultWork, Nonce: c.world.random.next(), Output: outputOf(a.task, a.value)}
 }
 
-// valueOf is what report put into a digest.
+func outputOf(i, value uint64) (output task.Digest) {
+	binary.BigEndian.PutUint64(output[:], i+1)
+	binary.BigEndian.PutUint64(output[8:], value)
+	return output
+}
+
+// valueOf is what outputOf put into a digest.
 func valueOf(output *task.Digest) uint64 { return binary.BigEndian.Uint64(output[8:]) }
 
 // lead does the leader's rounds until there is nothing to do, and seals what is
 // released.
 func (c *cluster) lead(ctx context.Context) error {
+	if err := c.attend(); err != nil {
+		return err
+	}
 	for busy := true; busy; {
 		var err error
 		if busy, err = c.Sweeper.Round(ctx); err != nil {
 			return err
 		}
-		settled, err := c.settleDisputes()
+		if !busy {
+			busy, err = c.settleDisputes()
+		}
+		if !busy && err == nil {
+			busy, err = c.publish()
+		}
 		if err != nil {
 			return err
 		}
-		busy = busy || settled
 	}
 	if c.world.now >= c.nextTick {
 		c.nextTick = c.world.now + tickEvery
@@ -204,6 +221,5 @@ func (c *cluster) lead(ctx context.Context) error {
 	if released { // chunks that were released together keep the bound together
 		c.world.tally.releasedSome(c.world.scenario.Epsilon)
 	}
-	c.gates.compare(&c.world.tally)
 	return nil
 }

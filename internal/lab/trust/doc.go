@@ -6,8 +6,9 @@
 // What hands out the tasks, judges and releases is real: state.State with every
 // command that a leader would log, schedule.For, and the leader's rounds of package
 // sweep. Not there are the log, the network, signatures and the outputs themselves;
-// a result is a digest that says whether it is right. For comparison, the same
-// hosts can meet the rules of BOINC's adaptive replication (boinc.go).
+// a result is a digest that says whether it is right. The publisher always waits, and
+// certifies the job with a sample (publisher.go). For comparison, the same hosts can
+// meet the rules of BOINC's adaptive replication (boinc.go).
 //
 // A World starts no goroutine, reads no clock, and belongs to one goroutine. Two of
 // the same Scenario go the same way to the last bit.

@@ -3,6 +3,7 @@ package trust
 import (
 	"bytes"
 	"context"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/task"
@@ -12,13 +13,6 @@ import (
 // tickEvery is how often the leader looks at the clock.
 const tickEvery = meanResult / 10
 
-// note looks at what is said of results before they are released.
-func (c *cluster) note(command state.Command) {
-	if r, ok := command.(*state.Release); ok && c.State.Trust.HasBound(r.Stage) {
-		c.gates.note(c.State.Trust.Gate(r.Stage, append([]uint64{r.Chunk}, r.More...)))
-	}
-}
-
 // countFaults counts the wrong results of erring engines that did not become those of
 // their tasks.
 func (c *cluster) countFaults(sheaf *sheaves.Sheaf) {
@@ -27,8 +21,8 @@ func (c *cluster) countFaults(sheaf *sheaves.Sheaf) {
 			if !a.End.HasResult() || a.End == sheaves.Valid || valueOf(&a.Result.Output) == 0 {
 				continue
 			}
-			id, h, _ := c.State.HostByKey(sheaf.Hosts[a.Host])
-			if p := c.world.people[id]; h.Referee == 0 && p.group != honest && c.world.groups[p.group].OtherEngine {
+			id, _, _ := c.State.HostByKey(sheaf.Hosts[a.Host])
+			if p := c.world.people[id]; p.group != honest && c.world.groups[p.group].OtherEngine {
 				c.faults++
 			}
 		}
@@ -51,7 +45,7 @@ func (c *cluster) seal(ctx context.Context, stage task.StageID, chunk uint64) er
 			t.release(sheaf.First+uint64(k), endRight)
 		}
 	}
-	if len(c.referees) > 1 {
+	if slices.ContainsFunc(c.world.scenario.Groups, func(g Group) bool { return g.OtherEngine }) {
 		c.countFaults(sheaf)
 	}
 	c.encoded = sheaf.Append(c.encoded[:0])

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-var long = flag.Bool("long", false, "also play 100 random jobs")
+var long = flag.Bool("long", false, "also play thousands of random jobs")
 
 func needsLong(t *testing.T) {
 	if !*long {

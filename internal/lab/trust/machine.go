@@ -17,6 +17,7 @@ type machine struct {
 	restless bool    // see Scenario.Honest
 	busy     bool    // it works on given
 	given    assignment
+	value    uint64 // its answer to given
 	held     []held // in the order of their times
 	pause    moment // the last one, if it found nothing to do
 	network  uint32 // the first 24 bits of its address

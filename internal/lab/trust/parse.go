@@ -113,7 +113,8 @@ func (r *reader) honest(n *yaml.Node, s *Scenario) {
 		return
 	}
 	s.Honest = Leaving{Results: 8, Share: 1}
-	k := r.Keys(path, n, "results", "share")
+	k := r.Keys(path, n, "results", "share", "for_good")
+	r.Flag(path+".for_good", k["for_good"], &s.Honest.ForGood)
 	r.Whole(path+".results", k["results"], &s.Honest.Results, 1, math.MaxInt32)
 	r.Number(path+".share", k["share"], &s.Honest.Share, 0, 1)
 }
@@ -121,7 +122,7 @@ func (r *reader) honest(n *yaml.Node, s *Scenario) {
 func (r *reader) group(path string, n *yaml.Node) Group {
 	g := defaultGroup()
 	k := r.Keys(path, n, "name", "share", "cheat", "answers", "targets", "wake", "lifetime", "joins", "leaves", "fastest", "networks", "drift",
-		"returns_only_mates", "reads_strata", "engine")
+		"returns_only_mates", "reads_strata", "instant", "engine")
 	path += "."
 	if v := k["name"]; v != nil {
 		const want = "a word of at most 60 bytes, such as ring"
@@ -139,6 +140,7 @@ func (r *reader) group(path string, n *yaml.Node) Group {
 	r.Flag(path+"fastest", k["fastest"], &g.Fastest)
 	r.Flag(path+"returns_only_mates", k["returns_only_mates"], &g.ReturnsOnlyMates)
 	r.Flag(path+"reads_strata", k["reads_strata"], &g.ReadsStrata)
+	r.Flag(path+"instant", k["instant"], &g.Instant)
 	r.either(path+"answers", k["answers"], &g.Common, "common", "own")
 	r.either(path+"engine", k["engine"], &g.OtherEngine, "other", "same")
 	r.behaviour(path, k, &g)

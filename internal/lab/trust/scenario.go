@@ -8,7 +8,7 @@ type Scenario struct {
 	Tasks      int     // of the job
 	Epsilon    float64 // wrong results that are tolerated, as a share
 	Seed       uint64
-	Referee    float64 // share of all executions that it may do; 0: there is none, 1: no limit
+	Referee    float64 // share of all executions that an additional referee may do; 0: there is none, 1: no limit
 	OutputBits int     // of a result; with few of them wrong answers coincide
 	Segments   int     // checkpoints of a result, with which a referee runs but one part of it; 0: none
 	Check      Check
@@ -17,6 +17,7 @@ type Scenario struct {
 	HeavyTail  float64 // exponent of the hosts' speeds (paces); 0: all are about as fast
 	Honest     Leaving
 	Groups     []Group // everybody else is honest
+	Unattended bool    // the publisher does not wait, so only the volunteers' votes count; scenario files cannot say this
 }
 
 // Check is how results are checked.
@@ -35,11 +36,11 @@ const (
 	Boinc      CheckKind = "boinc"     // adaptive replication
 )
 
-// Leaving is how many of the honest hosts leave, and after how many results. A new
-// volunteer comes for each.
+// Leaving is how many of the honest hosts leave, and after how many results.
 type Leaving struct {
 	Results int // 0: nobody leaves
 	Share   float64
+	ForGood bool // no newcomer takes their place
 }
 
 // Group is hosts that are up to something together, or err in the same way.
@@ -58,6 +59,7 @@ type Group struct {
 	Drift            Drift
 	ReturnsOnlyMates bool // half of it gives every task back that no mate has voted on
 	ReadsStrata      bool // it knows the audit rates, and lies where they are lowest
+	Instant          bool // its wrong answers take almost no time, since it does not compute them
 	OtherEngine      bool // it is honest, and its engine errs
 }
 

@@ -3,46 +3,35 @@ package trust
 import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
 )
 
-// What follows is what the harness asks of a check with a bound, and no digest
-// tells. Replication strikes nobody, and treats all hosts alike.
-
-// life is a host's present life with the job's program.
-func (c *cluster) life(host task.HostID) (state.Life, bool) {
-	return c.State.Trust.Life(host, 1)
+func (c *cluster) conviction(host task.HostID) *state.Conviction {
+	return c.State.Trust.ConvictedAt(c.State.CurrentStage(c.job), host)
 }
 
-// barred reports whether a host is given nothing any more.
-func (c *cluster) barred(host task.HostID) bool {
-	l, ok := c.life(host)
-	return ok && l.State == state.LifeBarred
-}
+// barred reports whether a host gets no more tasks.
+func (c *cluster) barred(host task.HostID) bool { return c.conviction(host) != nil }
 
 // careless reports whether a host's results are checked as rarely as anybody's.
 func (c *cluster) careless(host task.HostID) bool {
-	if c.world.scenario.Check.Kind != Bound {
-		return true
-	}
-	l, ok := c.life(host)
-	return ok && c.State.Trust.CheckedLeast(c.State.CurrentStage(c.job), l.Tenure)
+	return c.world.scenario.Check.Kind != Bound || c.State.Host(host).Streak >= validation.Experienced
 }
 
-// struck reports whether a host was ever found to have lied.
-func (c *cluster) struck(host task.HostID) bool {
-	l, ok := c.life(host)
-	return ok && l.Strikes > 0
-}
-
-// judge fills in what only the coordinator knows.
+// judge fills in what only the coordinator and the publisher know.
 func (c *cluster) judge(r *Result) {
 	for id := 1; id < len(c.world.people); id++ {
-		r.strike(c.world, task.HostID(id), c.struck(task.HostID(id)))
+		conviction := c.conviction(task.HostID(id))
+		r.strike(c.world, task.HostID(id), conviction != nil && !conviction.Blameless)
 	}
-	runs := c.refereed()
-	all := float64(c.world.tally.executions) + runs
+	p, tasks := &c.publisher, uint64(r.Tasks)
+	all := float64(c.world.tally.executions+p.runs) + c.refereed()
 	r.EngineFaults = c.faults
-	r.BoundMax, r.EstimatorBias = c.gates.most, ratio(c.gates.off, float64(c.gates.number))
-	r.RefereeShare = ratio(runs, all)
+	r.RefereeShare, r.PublisherShare = ratio(c.refereed(), all), ratio(float64(p.runs), all)
 	r.ExecutionsPerTask = ratio(all, float64(c.world.tally.released))
+	r.Samples, r.Sample, r.Certified = int(p.samples), p.certificate.Sample, p.certificate.Sample > 0
+	if r.Certified {
+		r.BoundMax = ratio(float64(validation.Round(p.certificate.Round).WrongAtMost(tasks, r.Sample)), float64(tasks))
+		r.EstimatorBias -= r.AcceptedWrongRate // a sample without mismatches estimates that nothing is wrong
+	}
 }

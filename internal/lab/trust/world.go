@@ -146,6 +146,9 @@ func (w *World) contact(k int) error {
 				return err
 			}
 		}
+		if m.restless && m.host != 0 && w.scenario.Honest.ForGood {
+			return nil
+		}
 		w.renew(m)
 		if err := w.server.enrol(m); err != nil {
 			return fmt.Errorf("machine %d: %w", k, err)
@@ -181,8 +184,11 @@ func (w *World) contact(k int) error {
 func (w *World) begin(k int, m *machine) {
 	m.busy, m.pause, w.last = true, 0, w.now
 	takes := moment(float64(m.takes) * (0.75 + w.random.unit()/2))
+	m.value = w.compute(m)
 	if w.givesUp(m) {
 		takes = firstPause
+	} else if m.value != 0 && w.groups[m.group].Instant {
+		takes = enrolling
 	}
 	w.queue.Push(w.now+max(1, takes), k)
 }

@@ -20,7 +20,6 @@ type Cluster struct {
 	Disk    Disk
 	Archive *archive.Archive
 	Sweeper *sweep.Sweeper
-	Before  func(state.Command) // called with what the rounds propose, before it is applied; nil: nobody looks
 	clock   func() task.Millis
 	keys    uint64 // made so far
 	one     [1]state.Command
@@ -65,9 +64,6 @@ func (c *Cluster) Changed() <-chan struct{} { return nil }
 
 // ProposeSoon applies a command at once.
 func (c *Cluster) ProposeSoon(_ context.Context, command state.Command) (state.Result, error) {
-	if c.Before != nil {
-		c.Before(command)
-	}
 	return c.Apply(command)
 }
 
