@@ -113,3 +113,22 @@ func (r Round) CheckRate(streak uint8) Rate {
 	}
 	return Always / 20
 }
+
+// Standing is what a host may do at a job.
+type Standing uint8
+
+// The standings of hosts.
+const (
+	Checks   Standing = iota // anything that waits
+	Computes                 // tasks of which there is no result yet
+	Repeats                  // tasks whose results are known: it is on trial, under the legacy rules
+	Settles                  // what hosts disagree about: it is the project's referee
+	Barred                   // nothing
+	Unfit                    // nothing, as the program goes wrong on its kind of processor
+)
+
+// Rate is a share or a chance, in parts of 2³⁰.
+type Rate uint32
+
+// Always is the chance of what is certain.
+const Always Rate = 1 << 30

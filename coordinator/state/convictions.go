@@ -80,7 +80,9 @@ func (s *Trust) convictAccount(stage task.StageID, i uint64, host task.HostID, r
 		return
 	}
 	s.record(c)
-	affected := func(a *Attempt) bool { return s.work.jobOf(a.Stage).Account == c.Publisher && s.ConvictedAt(a.Stage, a.Host) != nil }
+	affected := func(a *Attempt) bool {
+		return s.work.jobOf(a.Stage).Account == c.Publisher && s.ConvictedAt(a.Stage, a.Host) != nil
+	}
 	for other := range s.registry.HostsOf(c.Account) {
 		for _, slot := range slices.Sorted(slices.Values(s.work.held[other])) {
 			if a := s.work.attempts.At(slot); affected(a) && s.work.running(a.Stage) {
@@ -124,4 +126,14 @@ func (s *Work) indexResult(account task.AccountID, slot uint32, opened bool) {
 	case opened:
 		s.results[account] = append(s.results[account], slot)
 	}
+}
+
+// Finding is a wrong result, as its host is told about it.
+type Finding struct {
+	Job      task.JobID  `msgpack:"j"`
+	Level    uint8       `msgpack:"l"`
+	Index    uint64      `msgpack:"i"`
+	Returned task.Digest `msgpack:"r"`
+	Accepted task.Digest `msgpack:"a"`
+	At       task.Millis `msgpack:"t"`
 }

@@ -60,9 +60,12 @@ func (s *Work) tries(stage task.StageID, i uint64) uint8 {
 	return t.Tries - uint8(min(spared, free, int(t.Tries)))
 }
 
-// standing returns what a host may do at a stage. Newcomers leave spot checks to experienced hosts while they can, or
+// StandingAt returns what a host may do at a stage. Newcomers leave spot checks to experienced hosts while they can, or
 // a liar with many new accounts would often check its own results.
-func (s *Trust) standing(stage task.StageID, host task.HostID) validation.Standing {
+func (s *Trust) StandingAt(stage task.StageID, host task.HostID) validation.Standing {
+	if !s.work.sampled(stage) {
+		return s.legacyStanding(stage, host)
+	}
 	st := s.work.stages.At(stage)
 	switch c := s.ConvictedAt(stage, host); {
 	case c != nil && c.Blameless:

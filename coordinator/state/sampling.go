@@ -122,7 +122,9 @@ func (c *Attend) apply(s *State) Answer {
 	return Answer{}
 }
 
-func (s *Work) attend(job task.JobNumber, until task.Millis) { s.jobs.Edit(job).Refereeing.Until = until }
+func (s *Work) attend(job task.JobNumber, until task.Millis) {
+	s.jobs.Edit(job).Refereeing.Until = until
+}
 
 func (s *Registry) attend(project task.ProjectID, until task.Millis) {
 	s.projects.Edit(project).Attended = until

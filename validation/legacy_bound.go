@@ -10,6 +10,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
+// These are the rules of jobs with a bound that were submitted before cluster version 4. They assume honest checkers.
+
 // Strata is how many strata of hosts there are.
 const Strata = 5
 
@@ -57,25 +59,6 @@ func Bootstrapping(checkers, hosts uint64) bool { return checkers*bootstrapShare
 
 // MayBegin reports whether a host may check others' results while too few may by their records.
 func MayBegin(tenure uint32) bool { return tenure >= beginnerTenure }
-
-// Standing is what a host may do at a job with a bound.
-type Standing uint8
-
-// The standings of hosts.
-const (
-	Checks   Standing = iota // anything that waits
-	Computes                 // tasks of which there is no result yet
-	Repeats                  // tasks whose results are known: it is on trial
-	Settles                  // what hosts disagree about: it is the project's referee
-	Barred                   // nothing
-	Unfit                    // nothing, as the program goes wrong on its kind of processor
-)
-
-// Rate is a share or a chance, in parts of 2³⁰.
-type Rate uint32
-
-// Always is the chance of what is certain.
-const Always Rate = 1 << 30
 
 // RateOf is the chance of n in m; m is not 0.
 func RateOf(n, m uint64) Rate { return Rate(min(n, m) * uint64(Always) / m) }

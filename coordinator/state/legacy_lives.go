@@ -31,16 +31,6 @@ type Life struct {
 	End     uint32         `msgpack:"z,omitempty"` // once it is over: the how manieth of its version that ended so
 }
 
-// Finding is a result that turned out to be wrong: what its host is told of it.
-type Finding struct {
-	Job      task.JobID  `msgpack:"j"`
-	Level    uint8       `msgpack:"l"`
-	Index    uint64      `msgpack:"i"`
-	Returned task.Digest `msgpack:"r"`
-	Accepted task.Digest `msgpack:"a"`
-	At       task.Millis `msgpack:"t"`
-}
-
 // LifeState is what a host may do in a life.
 type LifeState uint8
 
@@ -187,13 +177,10 @@ func (s *reputation) giveUp(a *Attempt) {
 	}
 }
 
-// StandingAt returns what a host may do at a stage. Once there is nothing new to compute, nobody can earn the right to check
+// legacyStanding is StandingAt for an old job. Once there is nothing new to compute, nobody can earn the right to check
 // any more: then it is enough to have earned it once, and in a small fleet all may.
-func (s *Trust) StandingAt(stage task.StageID, host task.HostID) validation.Standing {
+func (s *Trust) legacyStanding(stage task.StageID, host task.HostID) validation.Standing {
 	st := s.work.stages.At(stage)
-	if s.work.sampled(stage) {
-		return s.standing(stage, host)
-	}
 	if st.Bound == 0 {
 		return validation.Checks
 	}
