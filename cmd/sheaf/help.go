@@ -32,7 +32,7 @@ For scientists
   sheaf job submit         submit a job
   sheaf job watch          follow it until it ends
   sheaf job fetch          download its results
-  sheaf verify             check downloaded results, offline
+  sheaf verify             check downloaded results
 
 For operators
   sheaf coordinator        run a node of a cluster

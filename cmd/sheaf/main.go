@@ -52,7 +52,7 @@ type commands struct {
 	Example     programs.ExampleCommand     `cmd:"" help:"Write an example job into the current directory."`
 	Import      programs.ImportCommand      `cmd:"" help:"Import a project from another system."`
 	Vouch       operator.VouchCommand       `cmd:"" help:"Confirm that you know who owns an account."`
-	Verify      jobs.VerifyCommand          `cmd:"" help:"Check fetched results, offline."`
+	Verify      jobs.VerifyCommand          `cmd:"" help:"Check fetched results offline, or recompute a sample of them."`
 	Log         logs.Command                `cmd:"" help:"Read and check the cluster's public log."`
 	Statement   logs.StatementCommand       `cmd:"" help:"Get or check a signed statement of what your machines gave."`
 	Task        programs.TaskCommand        `cmd:"" help:"Try a program in the sandbox that volunteers use."`

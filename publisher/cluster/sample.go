@@ -105,7 +105,7 @@ func (c *Client) certifySweep(ctx context.Context, id task.JobID) (corrected boo
 		return false, err
 	}
 	report, err := c.certify(ctx, jobs...)
-	return slices.ContainsFunc(report, func(f referee.Finding) bool { return f.Errata }), err
+	return slices.ContainsFunc(report, func(f referee.Finding) bool { return f.NewErrata }), err
 }
 
 // certifyFetched compares fetched results with their sample. Errata do not change the fetched files, so wrong
@@ -115,7 +115,7 @@ func certifyFetched(report referee.Report, f *publisher.FetchedChain) error {
 		m := f.Manifest
 		switch {
 		case found.Errata:
-			return fmt.Errorf("the fetched files of job %s are %w: the sample on this machine found wrong results, which were already final. "+
+			return fmt.Errorf("the fetched files of job %s are %w: a sample found wrong results, which were already final. "+
 				"The corrections are in the errata directory, and sheaf job table applies them", found.Job, publisher.ErrWrongResults)
 		case m != nil && m.Job == found.Job && m.Errata == nil && !found.Root.IsZero() && m.ResultRoot != found.Root:
 			return fmt.Errorf("%w: the fetched results are not those that were sampled", publisher.ErrAnswer)

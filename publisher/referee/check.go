@@ -73,8 +73,8 @@ func (r *Referee) jobsOf(ctx context.Context, v protocol.JobView) (jobs []protoc
 func (r *Referee) heal(ctx context.Context, v protocol.JobView, b *budget, age time.Duration) (f Finding, err error) {
 	for round := range validation.LastRound + 1 {
 		f, err = r.checkJob(ctx, v, b, age)
-		f.Errata = round > 0
-		if err != nil || v.Sample == nil || !publisher.Done.Is(v.State) || !slices.ContainsFunc(f.Mismatches, func(m Mismatch) bool { return !m.Failed }) {
+		f.Errata, f.NewErrata = v.Sample != nil && v.Errata > 0, round > 0
+		if err != nil || !f.correctable {
 			break
 		}
 		r.Say("In the sample of job %s, %s. The results are final, so the cluster is computing errata.", v.Job, describe(f.Mismatches))
@@ -134,6 +134,10 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 		case v.Sample == nil:
 		case len(x.Wrong) > 0:
 			err = j.report(ctx, s.level, x)
+			f.correctable = !j.native(s.level) && j.spec.Compare == nil && (level > 0 || j.spec.Prove == nil) && x.hasLies()
+			if !f.correctable {
+				f.Why = "The results are final, and the cluster cannot correct these. Submit the job again with --watch"
+			}
 		case x.Sample > 0 && (!announced || v.Sample.State != protocol.SampleCertified):
 			certificate := protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round)}
 			_, _ = j.account.Call(ctx, protocol.PurposeEndSample, protocol.EndSample{Job: j.id, Level: s.level, Certificate: certificate}) // only for other readers

@@ -79,18 +79,19 @@ func (r *Referee) size(j *job, level uint8, round validation.Round) uint64 {
 	switch {
 	case level > 0: // one wrong task spoils a reduction
 		return min(tasks, maxHeld/uint64(j.spec.Reduce.FanIn))
-	case r.Sample > 0 || r.Bound > 0:
-		size := round.Grown(tasks, r.Sample)
-		if r.Bound > 0 {
-			size = max(size, round.SampleFor(tasks, r.Bound))
-		}
-		return size
-	case j.spec.Prove != nil:
+	case j.spec.Prove != nil && r.Sample == 0 && r.Bound == 0:
 		return min(tasks, maxHeld)
-	case j.strict:
-		return round.SampleFor(tasks, j.spec.Check.Bound)
+	case !j.patient():
+		return round.Grown(tasks, validation.DefaultSample(tasks))
 	}
-	return round.Grown(tasks, validation.DefaultSample(tasks))
+	size := round.Grown(tasks, r.Sample)
+	if r.Bound > 0 {
+		size = max(size, round.SampleFor(tasks, r.Bound))
+	}
+	if j.strict {
+		size = max(size, round.SampleFor(tasks, j.spec.Check.Bound))
+	}
+	return size
 }
 
 // maxHeld bounds how many lists of outputs are held in memory to check reductions and proofs.

@@ -32,8 +32,10 @@ type Finding struct {
 	Replaced   int        `json:"replaced,omitempty"` // wrong results that earlier samples found
 
 	Root        task.Digest `json:"-"` // of the results that the sample met, with errata applied
-	Errata      bool        `json:"-"` // this command has had final results corrected
+	Errata      bool        `json:"-"` // a referee has had final results corrected
+	NewErrata   bool        `json:"-"` // this command has
 	SpecChecked bool        `json:"-"` // see checkSpec; set only by CheckFolder
+	correctable bool        // the cluster can issue errata for the mismatches
 }
 
 func newFinding(id task.JobID, spec *task.JobSpec) Finding {

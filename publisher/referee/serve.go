@@ -254,8 +254,7 @@ func (h *hearing) certify(ctx context.Context, c protocol.Case, ahead *backgroun
 			h.ruled = x.Root
 			return h.report(ctx, h.level, x)
 		}
-		lies := slices.ContainsFunc(x.Wrong, func(m Mismatch) bool { return !m.Failed })
-		end.Certificate = protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round), Refuted: lies && x.Round >= validation.LastRound}
+		end.Certificate = protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round), Refuted: x.hasLies() && x.Round >= validation.LastRound}
 	}
 	_, err := h.account.Call(ctx, protocol.PurposeEndSample, end)
 	return err
