@@ -242,7 +242,7 @@ type AttemptView struct {
 	HostName string         `json:"host_name"`
 	Account  string         `json:"account,omitempty"` // the name of the host's account
 	CPU      string         `json:"cpu,omitempty"`     // the host's CPU class, in a job with a native program
-	State    string         `json:"state"` // valid, wrong, reported, expired, returned, dropped, void, told (a referee's, of others)
+	State    string         `json:"state"`             // valid, wrong, reported, expired, returned, dropped, void, told (a referee's, of others)
 	Exit     task.Exit      `json:"exit"`
 	Output   task.Digest    `json:"output,omitzero"`
 	Work     uint64         `json:"work"`

@@ -373,7 +373,9 @@ func Executions(check task.Check, tasks uint64) float64 {
 		return float64(check.Replicate)
 	}
 	const hosts = 100
-	rate := func(streak uint8) float64 { return float64(validation.Round(0).CheckRate(streak)) / float64(validation.Always) }
+	rate := func(streak uint8) float64 {
+		return float64(validation.Round(0).CheckRate(streak)) / float64(validation.Always)
+	}
 	executions, each := 1+rate(validation.Experienced), max(1, float64(tasks)/hosts)
 	for streak := range uint8(min(validation.Experienced, each)) {
 		executions += (rate(streak) - rate(validation.Experienced)) / each

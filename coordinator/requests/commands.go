@@ -102,7 +102,9 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 	case protocol.PurposeRule:
 		return prepared(e, c.rule)
 	case protocol.PurposeEndSample:
-		return prepared(e, func(p *protocol.EndSample) (state.Command, error) { return &state.EndSample{Request: c.q, Sample: *p}, nil })
+		return prepared(e, func(p *protocol.EndSample) (state.Command, error) {
+			return &state.EndSample{Request: c.q, Sample: *p}, nil
+		})
 	case protocol.PurposeCancel:
 		return prepared(e, c.cancel)
 	case protocol.PurposeSetProfile, protocol.PurposeChangeNews, protocol.PurposeSetProjectProfile,
