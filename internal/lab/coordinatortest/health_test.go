@@ -10,6 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // reads wants texts in what a node shows its operator; those that begin with ! must be missing.
@@ -85,7 +86,14 @@ func TestOperatorSeesWhoseResultsAreWrong(t *testing.T) {
 		c := coordinatortest.New(t, 1)
 		defer c.Stop()
 		hosts := []*coordinatortest.Host{c.NewHost(1, liar), c.NewHost(2, honest), c.NewHost(3, honest)}
-		work(t, c, c.NewPublisher(1, program(t)).Submit(spec(t, 8, 2)), hosts, nil)
+		p := c.NewPublisher(1, program(t))
+		work(t, c, p.Submit(spec(t, 8, 2)), hosts, nil)
+		reads(t, c, c.Nodes[0], "/health", "!"+hosts[0].Public().String()) // it has only lost votes
+
+		job := work(t, c, p.Submit(spec(t, 1, 1)), hosts[:1], nil).Job
+		ruling := protocol.Ruling{Outcome: protocol.Outcome{Output: task.Sum([]byte("the referee's result"))}}
+		p.Do(protocol.PurposeRule, protocol.Rule{Job: job, Arch: "amd64", Rulings: []protocol.Ruling{ruling}})
+		time.Sleep(10 * time.Second) // the list is cached
 		reads(t, c, c.Nodes[0], "/health", hosts[0].Public().String(), "!"+hosts[1].Public().String())
 		if _, page := send(t, c, "GET", "/health", nil); strings.Contains(page, hosts[0].Public().String()) {
 			t.Error("a stranger sees the machine, too")
