@@ -12,8 +12,10 @@ short() {
     from "$release" 'TestOldAndNewProgramsMeet|TestRollingUpgrade/from'
   done
 
-  step "$LAST_RELEASE reads the same state from a log"
-  go test -C "$RELEASED/$LAST_RELEASE" -c -o "$BUILT/state.test" ./coordinator/state
+  version3=3934e8fc # the release of the last cluster version that has a golden log
+  step "$version3 reads the same state from a log"
+  released "$version3"
+  go test -C "$RELEASED/$version3" -c -o "$BUILT/state.test" ./coordinator/state
   tests ./coordinator/state -run TestTheLastReleaseReadsTheSame -args -released "$BUILT/state.test"
 }
 

@@ -69,6 +69,7 @@ type Config struct {
 	Logger   *slog.Logger
 
 	Program string       // the version of this node's program
+	Newest  uint16       // the highest cluster version to raise to, for tests of older rules; 0 means state.Newest
 	Front   *front.Front // what this node shows to clients; nil: they see none
 	Group   *Group       // its nodes may join without an operator's token; may be nil
 }

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -334,7 +335,7 @@ func (m *Members) nextVersion() (next uint16, due bool) {
 	}
 	m.node.View(func(s *state.State) {
 		next = s.Version() + 1
-		due = next <= state.Newest && !s.Cluster().ID.IsZero()
+		due = next <= cmp.Or(m.cfg.Newest, state.Newest) && !s.Cluster().ID.IsZero()
 		s.Members.All(func(p *state.Member) { due = due && p.Knows() >= next })
 		for name := range voters {
 			p, ok := s.Members.Get(name)

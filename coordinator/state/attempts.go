@@ -316,7 +316,7 @@ func (s *Work) closeAttempt(slot uint32, end AttemptState) {
 		case s.trust.HasBound(stage):
 			s.trust.judgeVotes(stage, i)
 		default:
-			if s.tries(stage, i)+t.Want < s.checkAt(stage, t).MaxAttempts && !t.Disputed {
+			if s.tries(stage, i)+t.Want < s.checkAt(stage, i).MaxAttempts && !t.Disputed {
 				t.Want++
 			}
 			s.trust.weighResults(stage, i)

@@ -211,7 +211,7 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 		c.audited(stage, i, t)
 		return
 	}
-	check := s.Work.checkAt(stage, t)
+	check := s.Work.checkAt(stage, i)
 	if s.Work.sampled(stage) {
 		c.filtered(stage, i, t)
 		check.MaxAttempts = mostTries // see Work.tries
@@ -261,7 +261,7 @@ func (c *checker) accepted(stage task.StageID, i uint64, t *Task) {
 			c.expect(!s.Trust.agree(slot, t.Accepted), "T5: task %d of stage %d: a correct attempt is marked wrong", i, stage)
 		}
 	}
-	quorum := s.Work.checkAt(stage, t).Quorum()
+	quorum := s.Work.checkAt(stage, i).Quorum()
 	c.expect(same >= quorum || t.reused() || s.Trust.confirms(t.Accepted, s.Work.ruling(stage, i)), "task %d of stage %d was accepted with %d votes, but the quorum is %d", i, stage, same, quorum)
 }
 

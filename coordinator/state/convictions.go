@@ -16,12 +16,12 @@ const convictionLasts = 7 * charter.Day
 
 // Conviction excludes an account from a publisher's jobs.
 type Conviction struct {
-	Publisher task.AccountID `msgpack:"p"`
-	Account   task.AccountID `msgpack:"a"`
-	Version   task.VersionID `msgpack:"v"`
-	Finding   Finding        `msgpack:"f"`
+	Publisher task.AccountID `msgpack:"p,omitempty" since:"4"`
+	Account   task.AccountID `msgpack:"a,omitempty" since:"4"`
+	Version   task.VersionID `msgpack:"v,omitempty" since:"4"`
+	Finding   Finding        `msgpack:"f,omitempty" since:"4"`
 	// Blameless is set if the host and the referee have different architectures, so that an engine may be at fault.
-	Blameless bool `msgpack:"b,omitempty"`
+	Blameless bool `msgpack:"b,omitempty" since:"4"`
 }
 
 // convictions is the component of Trust that records them.

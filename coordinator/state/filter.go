@@ -29,13 +29,29 @@ func (s *jobTable) spotChecked(stage task.StageID) bool {
 	return s.checkOf(stage).Bound > 0 && s.sampled(stage)
 }
 
+// quorum returns how many results a task needs: 2 if it was drawn for a spot check, 1 if nobody came to confirm its
+// result, and 0 if its job decides.
+func (s *taskTable) quorum(stage task.StageID, i uint64) uint8 {
+	all, at := s.chunkAt(stage, i/ChunkTasks).Quorums, int(i%ChunkTasks/4)
+	if at >= len(all) {
+		return 0
+	}
+	return all[at] >> (i % 4 * 2) & 3
+}
+
+func (s *taskTable) setQuorum(stage task.StageID, i uint64, quorum uint8) {
+	chunk, at := s.tasks[stage].chunks.Edit(i/ChunkTasks), int(i%ChunkTasks/4)
+	all := make([]byte, max(at+1, len(chunk.Quorums)))
+	copy(all, chunk.Quorums)
+	all[at] = all[at]&^(3<<(i%4*2)) | quorum<<(i%4*2)
+	chunk.Quorums = all
+}
+
 // checkAt returns how one task is checked.
-func (s *taskTable) checkAt(stage task.StageID, t *Task) task.Check {
+func (s *taskTable) checkAt(stage task.StageID, i uint64) task.Check {
 	check := s.checkOf(stage)
-	if t.Single {
-		check.Replicate = 1
-	} else if t.Checked {
-		check.Replicate, check.MaxAttempts = 2, max(check.MaxAttempts, 2)
+	if quorum := s.quorum(stage, i); quorum > 0 {
+		check.Replicate, check.MaxAttempts = quorum, max(check.MaxAttempts, quorum)
 	}
 	return check
 }
@@ -47,7 +63,7 @@ func (s *Work) tries(stage task.StageID, i uint64) uint8 {
 	if !s.sampled(stage) {
 		return t.Tries
 	}
-	free := mostTries - int(s.checkAt(stage, t).MaxAttempts)
+	free := mostTries - int(s.checkAt(stage, i).MaxAttempts)
 	spared := 0
 	if r := s.ruling(stage, i); r != nil {
 		spared = int(r.Forgiven)
@@ -100,7 +116,7 @@ func (s *Trust) filter(slot uint32) (judged bool) {
 	if s.work.spotChecked(stage) {
 		s.drawCheck(slot, h.Streak)
 		if h.Streak >= validation.Experienced {
-			s.work.heardVeteran(stage)
+			s.work.setVeteran(stage, s.cluster.Now)
 		}
 	}
 	if h.Streak < validation.Experienced {
@@ -119,14 +135,16 @@ func (s *Trust) filter(slot uint32) (judged bool) {
 	return false
 }
 
-func (s *Work) heardVeteran(stage task.StageID) { s.editSampling(stage).Veteran = s.cluster.Now }
+func (s *Work) setVeteran(stage task.StageID, heard task.Millis) {
+	s.editSampling(stage).Veteran = heard
+}
 
 // drawCheck decides whether another account checks the only result at a task, and reports whether that is new. A result
 // keeps its random number, so a higher rate only adds checks.
 func (s *Trust) drawCheck(slot uint32, streak uint8) bool {
 	a := s.work.attempts.At(slot)
 	t := s.work.taskAt(a.task())
-	if _, votes := s.earliest(t); votes != 1 || t.Checked || s.work.ruling(a.task()) != nil {
+	if _, votes := s.earliest(t); votes != 1 || s.work.quorum(a.task()) == 2 || s.work.ruling(a.task()) != nil {
 		return false
 	}
 	var room [128]byte
@@ -134,14 +152,8 @@ func (s *Trust) drawCheck(slot uint32, streak uint8) bool {
 	if validation.Rate(binary.BigEndian.Uint32(sum[:])>>2) >= s.work.stages.At(a.Stage).Sampling.Round.CheckRate(streak) {
 		return false
 	}
-	s.work.setQuorum(a.Stage, uint64(a.Index), true, false)
+	s.work.setQuorum(a.Stage, uint64(a.Index), 2)
 	return true
-}
-
-// setQuorum sets whether a task needs a spot check, or makes do with a single result.
-func (s *Work) setQuorum(stage task.StageID, i uint64, checked, single bool) {
-	t := s.editTask(stage, i)
-	t.Checked, t.Single = checked, single
 }
 
 // tighten raises a stage's rate of spot checks after a sample has found wrong results.
@@ -241,13 +253,19 @@ func (s *Stall) Deserted(silent func(task.HostID) (task.Millis, bool)) bool {
 // Review judges tasks again that would otherwise wait for somebody who does not come.
 type Review struct {
 	Stage task.StageID `msgpack:"s"`
+	// Newcomers lets them take the spot checks, because no experienced host has come for those.
+	Newcomers bool `msgpack:"n,omitempty"`
 	// Single accepts unconfirmed results, because nobody has come to confirm them.
 	Single bool `msgpack:"1,omitempty"`
 }
 
 // ReviewsDue returns how often a Review should be applied now. It is 0 if a Review would change nothing.
 func (s *Trust) ReviewsDue(c *Review, now task.Millis) int {
-	pages := (s.work.stages.At(c.Stage).Sampling.Undrawn + redrawnAtOnce - 1) / redrawnAtOnce
+	x := &s.work.stages.At(c.Stage).Sampling
+	pages := (x.Undrawn + redrawnAtOnce - 1) / redrawnAtOnce
+	if c.Newcomers && x.Veteran != 0 {
+		pages = max(pages, 1)
+	}
 	return max(int(pages), len(s.overdue(c, now, 1)))
 }
 
@@ -273,7 +291,7 @@ func (s *Trust) unopposed(stage task.StageID, i uint64) bool {
 	t := s.work.taskAt(stage, i)
 	first, votes := s.earliest(t)
 	_, agree := s.votesAt(t, first)
-	return votes > 0 && agree && !t.Single && !t.Ripe && !s.work.proved(stage) && s.work.jobOf(stage).Of == 0
+	return votes > 0 && agree && s.work.quorum(stage, i) != 1 && !t.Ripe && !s.work.proved(stage) && s.work.jobOf(stage).Of == 0
 }
 
 func (c *Review) apply(s *State) (_ Answer) {
@@ -284,6 +302,9 @@ func (c *Review) apply(s *State) (_ Answer) {
 }
 
 func (s *Trust) review(c *Review) {
+	if c.Newcomers {
+		s.work.setVeteran(c.Stage, 0)
+	}
 	for _, i := range s.overdue(c, s.cluster.Now, redrawnAtOnce) {
 		if c.Single && s.unopposed(c.Stage, i) {
 			s.work.makeDo(c.Stage, i)
@@ -303,7 +324,7 @@ func (s *Trust) review(c *Review) {
 
 // makeDo lowers a task's quorum to one result. That is worth counting only if the publisher asked for replicas.
 func (s *Work) makeDo(stage task.StageID, i uint64) {
-	s.setQuorum(stage, i, false, true)
+	s.setQuorum(stage, i, 1)
 	if !s.spotChecked(stage) {
 		s.editSampling(stage).Single++
 	}

@@ -26,15 +26,15 @@ type packedSection struct {
 
 func packTask(b []byte, t *Task) []byte {
 	b = appendNumbers(b, t.Last, t.Accepted)
-	return append(b, byte(t.State), byte(t.Fail), t.Want, t.Open, t.Reported, t.Tries, flags(t.Ripe, t.Disputed, t.Checked, t.Single))
+	return append(b, byte(t.State), byte(t.Fail), t.Want, t.Open, t.Reported, t.Tries, flags(t.Ripe, t.Disputed))
 }
 
 func unpackTask(u *unpacker, t *Task) {
 	t.Last, t.Accepted = u.uint32(), u.uint32()
 	t.State, t.Fail = TaskState(u.octet(byte(TaskGone))), FailReason(u.octet(byte(FailProof)))
 	t.Want, t.Open, t.Reported, t.Tries = u.octet(math.MaxUint8), u.octet(math.MaxUint8), u.octet(math.MaxUint8), u.octet(math.MaxUint8)
-	f := u.octet(15)
-	t.Ripe, t.Disputed, t.Checked, t.Single = f&1 != 0, f&2 != 0, f&4 != 0, f&8 != 0
+	f := u.octet(3)
+	t.Ripe, t.Disputed = f&1 != 0, f&2 != 0
 }
 
 // hasResult reports whether an attempt in this state has an exit, work and an output; in every other they are zero.

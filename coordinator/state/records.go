@@ -282,6 +282,8 @@ type Chunk struct {
 	Reused []Reused `msgpack:"u,omitempty" since:"2"`
 	// Rulings on its tasks, in order, until they are sealed. The list is replaced, but never modified.
 	Rulings []Ruling `msgpack:"R,omitempty" since:"4"`
+	// Quorums has two bits for each task, and is kept in the same way. See taskTable.quorum.
+	Quorums []byte `msgpack:"Q,omitempty" since:"4"`
 }
 
 // MaxOverflow is how many tasks of a chunk may drag on when it is released without them.
@@ -348,9 +350,6 @@ type Task struct {
 	Tries    uint8      `msgpack:"t"` // attempts ever handed out, but for excused ones
 	Ripe     bool       `msgpack:"p"` // to be judged
 	Disputed bool       `msgpack:"q"` // only a referee can say what is right
-
-	Checked bool `msgpack:"c,omitempty" since:"4"` // it was drawn for a spot check, so it needs two results
-	Single  bool `msgpack:"1,omitempty" since:"4"` // one result will do, since nobody came to confirm it
 }
 
 // AttemptState is how far an attempt is.

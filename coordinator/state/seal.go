@@ -73,7 +73,7 @@ func (s *Work) seal(c *Seal) {
 		x.earlySealed -= to - from - uint64(len(o.Late))
 	}
 	sealed := tables.chunks.Edit(c.Chunk)
-	sealed.Rulings = nil
+	sealed.Rulings, sealed.Quorums = nil, nil
 	sealed.Sealed, sealed.Sheaf, sealed.Pack, sealed.Failed = true, c.Sheaf, c.Pack, sealed.Failed+failed
 	st.Sealed++
 	x.sealed(c.Chunk)

@@ -48,7 +48,7 @@ func (s *Trust) weighResults(stage task.StageID, i uint64) {
 	if s.work.sampled(stage) && s.work.running(stage) && s.defers(stage, i) {
 		return
 	}
-	if int(t.Reported) < s.work.checkAt(stage, t).Quorum() && (t.Want > 0 || t.Open > 0) {
+	if int(t.Reported) < s.work.checkAt(stage, i).Quorum() && (t.Want > 0 || t.Open > 0) {
 		return
 	}
 	if j := s.work.jobOf(stage); j.Rules >= judgedAtOnce && j.State == JobRunning {
@@ -78,7 +78,7 @@ func (s *Trust) Verdicts(most int) (all []Verdict) {
 // verdict is what the results at a task come to. There is none as long as a program has to say more of them.
 func (s *Trust) verdict(stage task.StageID, i uint64) (v Verdict, ok bool) {
 	t, proved := s.work.taskAt(stage, i), s.work.proved(stage)
-	check := s.work.checkAt(stage, t)
+	check := s.work.checkAt(stage, i)
 	if proved {
 		check.Replicate = 2 // of programs that ended with an error
 	}

@@ -36,6 +36,7 @@ func (s *Sweeper) review(ctx context.Context) (bool, error) {
 			if l.stall != nil && !spotChecked && !l.stall.Convicted {
 				l.stall = nil
 			}
+			l.Newcomers = l.stall != nil
 			l.Single = l.stall != nil && spotChecked && now-j.Moved >= ignoredWait
 			if j.Sampled() {
 				levels = append(levels, l)

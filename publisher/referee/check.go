@@ -30,6 +30,9 @@ func (r *Referee) Check(ctx context.Context, views ...protocol.JobView) (report 
 			if err != nil {
 				return nil, err
 			}
+			if v.Chain != nil && f.Errata {
+				f.State, f.Why = protocol.SampleRefuted, "Errata do not reach the jobs that have read them, so submit the chain again with --watch"
+			}
 			report = append(report, f)
 		}
 	}

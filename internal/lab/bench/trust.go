@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -21,7 +20,7 @@ import (
 type benchTrustCommand struct {
 	Tasks     uint64  `help:"Number of tasks. Each takes a fraction of a second." default:"20000"`
 	Bound     float64 `help:"Maximum fraction of results that may be wrong." default:"0.01"`
-	NoReferee bool    `help:"Settle disagreements with additional volunteers instead of a referee."`
+	NoReferee bool    `help:"Start no referee beside the waiting publisher."`
 }
 
 // Help is printed below the flags.
@@ -30,7 +29,7 @@ func (*benchTrustCommand) Help() string {
 
     sheaf bench trust --tasks 20000 --bound 0.01 --json
 
-Starts a coordinator, twelve volunteers and the publisher's referee as local processes. Three volunteers collude in a ring: they return the same wrong result for one task in ten. Another gets 5 % of its results wrong. A sleeper is honest for 200 results, then lies about every second task. Finally, every task is recomputed locally and compared, and sheaf verify repeats all spot-check draws. It takes 5 to 10 minutes for 20,000 tasks on two cores.
+Starts a coordinator, twelve volunteers and the publisher's referee as local processes. Three volunteers collude in a ring: they return the same wrong result for one task in ten. Another gets 5 % of its results wrong. A sleeper is honest for 200 results, then lies about every second task. The publisher waits, and certifies the job with a sample. Finally, every task is recomputed locally and compared. It takes 5 to 10 minutes for 20,000 tasks on two cores.
 
 Exit code 3 if the wrong results exceed the bound, the ring or the sleeper is not caught, or an honest volunteer is penalized.`
 }
@@ -62,22 +61,23 @@ const ringText = "lies with two others in 10 %"
 
 // trustResult is the last line of --json.
 type trustResult struct {
-	OK            bool            `json:"ok"`
-	Tasks         uint64          `json:"tasks"`
-	Bound         float64         `json:"bound"`
-	PerResult     float64         `json:"executions_per_result"` // the referee's, too
-	WrongReturned uint64          `json:"wrong_returned"`
-	WrongAccepted int             `json:"wrong_accepted"` // found by recomputing every task here
-	WrongRate     float64         `json:"accepted_wrong_rate"`
-	HonestStruck  int             `json:"honest_struck"`
-	NotFound      int             `json:"liars_not_found"` // of the ring and the sleeper
-	Settled       uint64          `json:"settled_by_referee"`
-	Lots          uint64          `json:"lots_drawn"` // again, by sheaf verify
-	LotsWaiting   uint64          `json:"lots_waiting"`
-	Volunteers    []trustHostView `json:"volunteers"`
-	JobSeconds    float64         `json:"job_seconds"`
-	Seconds       float64         `json:"seconds"`
-	Problems      []string        `json:"problems,omitempty"`
+	OK            bool                 `json:"ok"`
+	Tasks         uint64               `json:"tasks"`
+	Bound         float64              `json:"bound"`
+	PerResult     float64              `json:"executions_per_result"` // the referee's, too
+	WrongReturned uint64               `json:"wrong_returned"`
+	WrongAccepted int                  `json:"wrong_accepted"` // found by recomputing every task here
+	WrongRate     float64              `json:"accepted_wrong_rate"`
+	HonestStruck  int                  `json:"honest_struck"`
+	NotFound      int                  `json:"liars_not_found"` // of the ring and the sleeper
+	Settled       uint64               `json:"settled_by_referee"`
+	Lots          uint64               `json:"lots_drawn"` // always 0, since only old jobs have lots
+	LotsWaiting   uint64               `json:"lots_waiting"`
+	Sample        *protocol.SampleView `json:"sample"`
+	Volunteers    []trustHostView      `json:"volunteers"`
+	JobSeconds    float64              `json:"job_seconds"`
+	Seconds       float64              `json:"seconds"`
+	Problems      []string             `json:"problems,omitempty"`
 }
 
 type trustHostView struct {
@@ -186,7 +186,7 @@ func (t *trustTest) check(ctx context.Context, id task.JobID) error {
 		return fmt.Errorf("the job ended in state %s", job.State)
 	}
 	r.PerResult = terminal.Round(float64(job.Progress.Returned)/float64(r.Tasks), 3)
-	r.WrongReturned = job.Progress.Wrong
+	r.WrongReturned, r.Sample = job.Progress.Wrong, job.Sample
 	if err := t.judgeHosts(); err != nil {
 		return err
 	}
@@ -240,25 +240,15 @@ func (t *trustTest) judgeHosts() error {
 	return nil
 }
 
-// verify fetches the results and draws all lots again.
+// verify fetches the results and checks them against their root.
 func (t *trustTest) verify(ctx context.Context, id task.JobID) error {
 	results := filepath.Join(t.Dir, "results")
 	if _, err := t.Command(ctx, "job", "fetch", id.String(), "--out", results, "--server", strings.Join(t.URLs(), ","), "--json"); err != nil {
 		return err
 	}
-	last, err := t.Command(ctx, "verify", results, "--json")
-	if err != nil {
+	if _, err := t.Command(ctx, "verify", results, "--json"); err != nil {
 		t.problem("%v", err)
-		return nil
 	}
-	var v struct {
-		Lots    uint64 `json:"lots_drawn"`
-		Waiting uint64 `json:"lots_waiting"`
-	}
-	if err := json.Unmarshal(last, &v); err != nil {
-		return fmt.Errorf("verify printed %q: %w", last, err)
-	}
-	t.result.Lots, t.result.LotsWaiting = v.Lots, v.Waiting
 	return nil
 }
 
@@ -280,7 +270,7 @@ func (t *trustTest) report() {
 	t.Say("")
 	t.Say("  executions per result        %.2f; the referee ran %d in total", r.PerResult, r.Settled)
 	t.Say("  wrong results                %d caught; %d of %d accepted results are wrong (limit: %d)", r.WrongReturned, r.WrongAccepted, r.Tasks, int(r.Bound*float64(r.Tasks)))
-	t.Say("  spot-check draws repeated    %d by sheaf verify, %d still waiting for their key", r.Lots, r.LotsWaiting)
+	t.Say("  the publisher's sample       %s", r.Sample)
 	t.Say("  time                         %s, of which the job took %s", quantity.DurationText(time.Duration(r.Seconds*float64(time.Second))), quantity.DurationText(time.Duration(r.JobSeconds*float64(time.Second))))
 	for _, p := range r.Problems {
 		t.Say("PROBLEM: %s", p)

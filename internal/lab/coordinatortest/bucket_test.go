@@ -142,7 +142,7 @@ func TestUnusedUploadsLeaveTheBucket(t *testing.T) {
 		later(t, c, 22*time.Hour)
 		wantAt(t, public, "the input of a job that ended 23 hours ago", used, "in place")
 		later(t, c, 3*time.Hour)
-		wantAt(t, public, "the input of a job that ended 26 hours ago", used, "aside")
+		wantAt(t, public, "the small input of a job that ended 26 hours ago", used, "in place") // for readers' samples
 	})
 }
 

@@ -91,6 +91,12 @@ func New(tb testing.TB, n int) *Cluster {
 	return NewOn(tb, n, nil)
 }
 
+// NewLegacy is New for a cluster that stays at version 3, so that its jobs go by the legacy rules.
+func NewLegacy(tb testing.TB, n int) *Cluster {
+	tb.Helper()
+	return NewOf(tb, n, func(p *coordinator.Parts) { p.Newest = 3 })
+}
+
 // NewOn is New on a network.
 func NewOn(tb testing.TB, n int, network *Network) *Cluster {
 	tb.Helper()

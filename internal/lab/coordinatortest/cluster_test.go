@@ -137,9 +137,12 @@ func TestJobSurvivesALiarAndLostLeaders(t *testing.T) {
 			t.Errorf("the operator sees %d machines, want %d", len(views), len(hosts))
 		}
 		for _, h := range views {
-			if isLiar := h.Host == bad.Public(); isLiar != (h.Wrong > 0) {
-				t.Errorf("%s has %d wrong results", h.Name, h.Wrong)
+			if h.Wrong > 0 {
+				t.Errorf("%s is blamed for %d results, although no referee has ruled", h.Name, h.Wrong)
 			}
+		}
+		if v.Progress.Wrong == 0 {
+			t.Error("no result was rejected")
 		}
 	})
 }

@@ -47,7 +47,11 @@ func TestResultsThatAProgramCompares(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := coordinatortest.New(t, 3)
+				newCluster := coordinatortest.New
+				if check.Bound > 0 { // without a referee, only the legacy rules withdraw a liar's unchecked results
+					newCluster = coordinatortest.NewLegacy
+				}
+				c := newCluster(t, 3)
 				defer c.Stop()
 				p := c.NewPublisher(1, program(t), numeric.Program())
 				s := spec(t, 150, 1)

@@ -198,10 +198,10 @@ func TestJobWaitsForAsManyAccountsAsDecide(t *testing.T) {
 	})
 }
 
-// With a bound one account cannot end a job: somebody else has to check.
+// Under the legacy rules, with a bound one account cannot end a job: somebody else has to check.
 func TestJobWithABoundWaitsForASecondAccount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.New(t, 1)
+		c := coordinatortest.NewLegacy(t, 1)
 		defer c.Stop()
 		p := c.NewPublisher(1, program(t))
 		s := spec(t, 1000, 1)

@@ -123,7 +123,7 @@ func sumOf(inputs []task.InputRange) string {
 // when the first has ended and its results were looked through. They are looked through again.
 func TestErrataOfWhoIsFoundOutLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.New(t, 1)
+		c := coordinatortest.NewLegacy(t, 1)
 		defer c.Stop()
 		p := c.NewPublisher(1, program(t))
 		submit := func(tasks int64) task.JobID {

@@ -222,8 +222,8 @@ func TestForgottenJobsLeaveBucketAndMirror(t *testing.T) {
 			status, _ := m.Status()
 			return status.Blobs
 		}
-		if n := mirrored(4); n != 2 || c.Job(id).Forgotten() {
-			t.Errorf("after 4 days the mirror has %d blobs, want program and sheaf; the job has %+v", n, c.Job(id).Retention)
+		if n := mirrored(4); n != 3 || c.Job(id).Forgotten() {
+			t.Errorf("after 4 days the mirror has %d blobs, want program, input and sheaf; the job has %+v", n, c.Job(id).Retention)
 		}
 		c.Skip(6 * 24 * time.Hour)
 		n, aside := mirrored(4), 0
@@ -258,7 +258,7 @@ func TestUsage(t *testing.T) {
 			t.Fatalf("got %+v, want two months", got)
 		}
 		for i, want := range []protocol.Usage{
-			{Jobs: 2, Work: 2 * work, Transfer: 2 * 6 * 1000, Disk: jobs[1].Stored},
+			{Jobs: 2, Work: 2 * work, Transfer: 2 * 6 * 1000, Disk: jobs[1].Stored + 1000},
 			{Jobs: 1, Work: work, Transfer: 6 * 1000, Disk: jobs[2].Stored + 1000},
 		} {
 			if want.Month, want.Account, want.Name, want.Project = got[i].Month, p.Public(), got[i].Name, p.Project; got[i] != want {

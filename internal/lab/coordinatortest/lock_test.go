@@ -11,7 +11,7 @@ import (
 
 func TestLockOutlivesOtherInputs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.New(t, 1)
+		c := coordinatortest.NewLegacy(t, 1)
 		defer c.Stop()
 		j := submitPinned(t, c, task.LockInput, "model.py")
 		j.join(intel, "1")

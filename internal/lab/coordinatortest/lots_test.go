@@ -69,7 +69,7 @@ func openProof(proof []byte, logKey string) ([]byte, error) {
 // it; but no job is drawn for with one key for longer than a day.
 func TestT4LotsAreDrawnAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.New(t, 3)
+		c := coordinatortest.NewLegacy(t, 3)
 		defer c.Stop()
 		p := c.NewPublisher(1, program(t))
 		bounded := func(tasks int64) task.JobID {

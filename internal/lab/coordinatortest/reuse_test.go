@@ -76,7 +76,7 @@ func TestReusedResultsMakeAWholeJob(t *testing.T) {
 
 func TestReuseWithABound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.New(t, 1)
+		c := coordinatortest.NewLegacy(t, 1)
 		defer c.Stop()
 		p := c.NewPublisher(1, program(t))
 		hosts := []*coordinatortest.Host{c.NewHost(1, seeded), c.NewHost(2, seeded)}

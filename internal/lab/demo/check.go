@@ -30,6 +30,9 @@ func (d *demo) check(ctx context.Context) error {
 	if job.State != "done" || job.Levels[0].Failed > 0 {
 		d.problem("the job ended in state %s with %d failed tasks", job.State, job.Levels[0].Failed)
 	}
+	if job.Sample != nil {
+		d.result.Sample = *job.Sample
+	}
 	if p := job.Progress; p != nil {
 		d.result.Attempts, d.result.WrongReturned = p.Attempts, p.Wrong
 	}
@@ -127,6 +130,9 @@ func (d *demo) expectations() {
 	if !slices.Equal(r.LiarsCaught, []string{demoLiar}) {
 		d.problem("caught as liars: %q, expected only %s", r.LiarsCaught, demoLiar)
 	}
+	if r.Sample.State != protocol.SampleCertified {
+		d.problem("the job is %s", r.Sample)
+	}
 	if r.BestAccuracy <= 0.95 {
 		d.problem("the best accuracy is %.4f, but real training exceeds 0.95", r.BestAccuracy)
 	}
@@ -165,6 +171,7 @@ func (d *demo) report() {
 	d.Say("")
 	d.Say("  attempts made               %d", r.Attempts)
 	d.Say("  wrong results returned      %d, accepted %d (every task was recomputed locally)", r.WrongReturned, r.WrongAccepted)
+	d.Say("  the publisher's sample      %s", r.Sample)
 	d.Say("  liars caught                %s", strings.Join(r.LiarsCaught, ", "))
 	d.Say("  volunteer lost              %s", r.VolunteerLost)
 	d.Say("  leader killed               %s; the cluster had no leader for %s", r.LeaderKilled, quantity.DurationText(time.Duration(r.LeaderlessMS)*time.Millisecond))

@@ -10,13 +10,17 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -32,7 +36,7 @@ func (*Command) Help() string {
 
     sheaf demo
 
-It starts three coordinators and five volunteers as local processes, using the same commands that you would type. One volunteer lies about half of its tasks. One is killed in the middle of a task and does not come back. The job is real: it trains small neural networks on handwritten digits over a grid of settings, and ranks them. Partway through, the leader is killed with SIGKILL. At the end every result is recomputed here and compared.
+It starts three coordinators and five volunteers as local processes, using the same commands that you would type. One volunteer lies about half of its tasks. One is killed in the middle of a task and does not come back. The job is real: it trains small neural networks on handwritten digits over a grid of settings, and ranks them. Partway through, the leader is killed with SIGKILL. The publisher certifies the results with a secret sample. At the end every result is recomputed here and compared.
 
 Exit code 0 if all checks passed; otherwise 3.`
 }
@@ -47,26 +51,27 @@ const (
 
 // demoResult is the last line of --json.
 type demoResult struct {
-	OK            bool        `json:"ok"`
-	Tasks         uint64      `json:"tasks"`
-	Attempts      uint64      `json:"attempts"`
-	WrongReturned uint64      `json:"wrong_returned"`
-	WrongAccepted int         `json:"wrong_accepted"` // found by recomputing every task here
-	LiarsCaught   []string    `json:"liars_caught"`
-	LeaderKilled  string      `json:"leader_killed"`
-	LeaderlessMS  int64       `json:"leaderless_ms"`
-	VolunteerLost string      `json:"volunteer_lost"`
-	ReportsLost   int         `json:"reports_lost"`
-	CreditedTwice int         `json:"credited_twice"`
-	StatesEqual   bool        `json:"states_equal"`
-	Verified      bool        `json:"verified"`
-	BestAccuracy  float64     `json:"best_accuracy"`
-	Best          []string    `json:"best"` // the five best settings, as the reduction ranked them
-	Seconds       float64     `json:"seconds"`
-	Job           task.JobID  `json:"job"`
-	Root          task.Digest `json:"root"`
-	Problems      []string    `json:"problems,omitempty"`
-	Dir           string      `json:"dir,omitempty"`
+	OK            bool                `json:"ok"`
+	Tasks         uint64              `json:"tasks"`
+	Attempts      uint64              `json:"attempts"`
+	WrongReturned uint64              `json:"wrong_returned"`
+	WrongAccepted int                 `json:"wrong_accepted"` // found by recomputing every task here
+	LiarsCaught   []string            `json:"liars_caught"`
+	LeaderKilled  string              `json:"leader_killed"`
+	LeaderlessMS  int64               `json:"leaderless_ms"`
+	VolunteerLost string              `json:"volunteer_lost"`
+	ReportsLost   int                 `json:"reports_lost"`
+	CreditedTwice int                 `json:"credited_twice"`
+	StatesEqual   bool                `json:"states_equal"`
+	Verified      bool                `json:"verified"`
+	Sample        protocol.SampleView `json:"sample"`
+	BestAccuracy  float64             `json:"best_accuracy"`
+	Best          []string            `json:"best"` // the five best settings, as the reduction ranked them
+	Seconds       float64             `json:"seconds"`
+	Job           task.JobID          `json:"job"`
+	Root          task.Digest         `json:"root"`
+	Problems      []string            `json:"problems,omitempty"`
+	Dir           string              `json:"dir,omitempty"`
 }
 
 // demo is one run of the demo.
@@ -151,17 +156,31 @@ func (d *demo) story(ctx context.Context) error {
 	if err := d.submitJob(ctx); err != nil {
 		return err
 	}
+	g, running := errgroup.WithContext(ctx)
+	g.Go(func() error { return d.watch(running) })
+	g.Go(func() error { return d.causeTrouble(running) })
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	d.screen.end()
+	return d.check(ctx)
+}
+
+// watch waits for the job as its publisher would, which makes this machine the job's referee.
+func (d *demo) watch(ctx context.Context) error {
+	_, err := d.Command(ctx, "job", "watch", d.result.Job.String(), "--json", "--server", strings.Join(d.URLs(), ","), "--account", d.publisherKey())
+	return err
+}
+
+// causeTrouble kills a volunteer and the leader, and then follows the job to its end.
+func (d *demo) causeTrouble(ctx context.Context) error {
 	if err := d.loseVolunteer(ctx); err != nil {
 		return err
 	}
 	if err := d.loseLeader(ctx); err != nil {
 		return err
 	}
-	if err := d.await(ctx, func(s jobStanding) bool { return s.State != "running" }); err != nil {
-		return err
-	}
-	d.screen.end()
-	return d.check(ctx)
+	return d.await(ctx, func(s jobStanding) bool { return s.State != "running" })
 }
 
 func (d *demo) startEverything(ctx context.Context) error {
@@ -217,6 +236,7 @@ func (d *demo) submitJob(ctx context.Context) error {
 	}
 	d.result.Job, d.result.Tasks = submitted.Job, submitted.Tasks
 	d.screen.event("Submitted the job digits: %d neural networks to train, each by two volunteers", submitted.Tasks)
+	d.screen.event("The publisher waits: its machine settles disputes, and recomputes a secret sample")
 	return nil
 }
 

@@ -96,10 +96,9 @@ func (p *publisher) submit(ctx context.Context) error {
 
 // newJob is a job that the publisher's next request submits.
 func (p *publisher) newJob() *job {
-	return &job{
-		id: task.NewJobID(p.public(), p.session, p.party.number+1), owner: p.number,
-		tasks: 1 + p.rnd.IntN(maxTasks), replicate: 1 + p.rnd.IntN(3),
-	}
+	j := &job{owner: p.number, tasks: 1 + p.rnd.IntN(maxTasks), replicate: 1 + p.rnd.IntN(3)}
+	j.id = task.JobIDOf(task.NewJobID(p.public(), p.session, p.party.number+1), p.submission(j).Spec)
+	return j
 }
 
 func (p *publisher) submission(j *job) protocol.Submit {

@@ -89,6 +89,9 @@ func TestThePublishersSample(t *testing.T) {
 			for _, referee := range []float64{0, 0.001, 1} {
 				s := k.s
 				s.Check.Kind, s.Referee, s.Unattended, s.Segments = check, referee, false, 8
+				if !k.certified {
+					s.Tasks = 100 // liars with new accounts can have each task computed dozens of times
+				}
 				_, r := run(t, s)
 				if r.Certified != k.certified || r.Wrong+r.Failed > 0 || r.Certified != (r.ReleasedShare == 1) || r.HonestStruck+r.EnginesStruck > 0 {
 					t.Errorf("%s, %s, referee %v: %+v", k.name, check, referee, *r)

@@ -65,7 +65,7 @@ func TestJobTexts(t *testing.T) {
 		{"reduction only", bad(protocol.JobView{Levels: append(level(100, 0, 0), protocol.LevelView{Level: 1, Errors: 1}, protocol.LevelView{Level: 2, Failed: 1})}), "2 errors in the reduction"},
 		{"one copy", cli.CheckText(1, 0, false, false), "computed once, by one account"},
 		{"three copies", cli.CheckText(3, 0, false, false), "computed up to 3 times, by different accounts; 2 results must match"},
-		{"a bound", cli.CheckText(1, 1_000_000, false, false), "computed once, with spot checks to ensure at most 1 in 1,000 are wrong"},
+		{"a bound", cli.CheckText(1, 1_000_000, false, false), "computed once and spot-checked, aiming for at most 1 in 1,000 wrong"},
 		{"five copies", cli.CheckText(5, 0, false, false), "computed up to 5 times, by different accounts; 3 results must match"},
 		{
 			"running", show(protocol.JobView{State: "running", Replicate: 2, Levels: level(0, 0, 0), Progress: progress}),

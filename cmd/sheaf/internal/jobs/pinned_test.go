@@ -89,7 +89,7 @@ func TestPublisherLearnsWhichCPUsDiffer(t *testing.T) {
 		says(show, "being repeated on "+amd)
 		compute(amd)
 		const summary = "task 0 gave one result on " + intel + " (accepted), and another on " + amd
-		says(show, summary, "0 of them wrong", "line 1 of stdout", "1 settled without a penalty")
+		says(show, summary, "0 of them rejected", "line 1 of stdout", "1 settled without a penalty")
 		says(watch, summary, "fast-math", "exit 0")
 		wantOnce(t, c.table(p.Key, id, tableFlags{}), "Results depend on the CPU")
 	})

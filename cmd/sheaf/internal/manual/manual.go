@@ -86,6 +86,7 @@ var variables = map[string]string{
 	"SHEAF_CLANG":          "The clang that sheaf cc and sheaf c++ use.",
 	"SHEAF_CLOCK_STEP":     "In the env of a job with requirements: the seconds that pass with each reading of the simulated clock, or real for the real clock.",
 	"SHEAF_EAGER":          "If set, tasks run at normal priority instead of yielding to other programs. This is meant for tests and demonstrations.",
+	"SHEAF_SAMPLE":         "How many tasks of your own jobs are recomputed on this machine to certify the results, or off. It is the default for --sample.",
 	"SHEAF_GPU_HELPER":     "The path of sheaf-gpu, if it is neither next to sheaf nor on PATH.",
 	"SHEAF_GPU_TRY_FLOATS": "If set, a software GPU may multiply floating-point matrices even if it does not promise to keep subnormal numbers.",
 	"SHEAF_HOST_PYTHON":    "The Python interpreter that locates or downloads a job's packages.",

@@ -76,12 +76,12 @@ func TestForecastWithABound(t *testing.T) {
 	}}
 	runs := []trial.Run{outcome(sandbox.EngineCompiler, 0, 5, "x")}
 	f := trial.Judge(plan, []*trial.Sample{{Runs: runs}}, []*trial.Sample{{Level: 1, Runs: runs}})
-	if want := uint64(120_000 + 2*100 + 2*1); f.Whole.Attempts != want {
+	if want := uint64(105_410 + 2*100 + 2*1); f.Whole.Attempts != want {
 		t.Errorf("%d attempts, want %d", f.Whole.Attempts, want)
 	}
 	var b bytes.Buffer
 	showCosts(&app{Stdout: &b}, f)
-	if got := strings.Join(strings.Fields(b.String()), " "); !strings.Contains(got, "including checks, that is about 120000 attempts if all volunteers are honest") {
+	if got := strings.Join(strings.Fields(b.String()), " "); !strings.Contains(got, "including checks, that is about 110000 attempts if all volunteers are honest") {
 		t.Errorf("got %s", got)
 	}
 }

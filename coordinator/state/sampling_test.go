@@ -1,0 +1,292 @@
+package state_test
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+const right, wrong = 1, 2
+
+// sampledJob is a job under the rules of version 4, with two results for each task.
+type sampledJob struct {
+	*world
+	id    task.JobID
+	stage task.StageID
+}
+
+func newSampledJob(t *testing.T, tasks int64) sampledJob {
+	w := newWorld(t)
+	w.raise()
+	for n := byte(10); n <= 60; n += 10 {
+		w.host(n)
+	}
+	return w.sampledJob("science", publisher, tasks)
+}
+
+func (w *world) sampledJob(project string, owner task.Key, tasks int64) sampledJob {
+	n := w.submitTo(project, owner, spec(tasks, 2))
+	j, _ := w.s.Job(n)
+	return sampledJob{w, j.ID, w.s.CurrentStage(n)}
+}
+
+func (j sampledJob) attend(stay task.Millis) {
+	j.must(&state.Attend{Request: j.request(publisher), Attend: protocol.Attend{Scope: protocol.Scope{Job: j.id}, Stay: stay}})
+}
+
+// compute has some hosts return the same value for a task.
+func (j sampledJob) compute(i uint64, value byte, hosts ...byte) {
+	j.t.Helper()
+	for _, n := range hosts {
+		ids := j.give(key(n), j.stage, i)
+		if len(ids) != 1 {
+			j.t.Fatalf("host %d did not get task %d", n, i)
+		}
+		j.report(key(n), result(ids[0], value))
+	}
+}
+
+func ruling(i uint64, value byte) protocol.Ruling {
+	r := result(0, value)
+	return protocol.Ruling{Index: i, Outcome: protocol.Outcome{Output: r.Output}, Work: r.Work}
+}
+
+func (j sampledJob) rule(by task.Key, rulings ...protocol.Ruling) *protocol.Error {
+	return j.apply(&state.Rule{Request: j.request(by), Rule: protocol.Rule{Job: j.id, Rulings: rulings}})[0].Answer.Error
+}
+
+func (j sampledJob) endSample(reopened uint64, c protocol.Certificate) *protocol.Error {
+	return j.apply(&state.EndSample{Request: j.request(publisher), Sample: protocol.EndSample{Job: j.id, Reopened: reopened, Certificate: c}})[0].Answer.Error
+}
+
+func (j sampledJob) convicted(host byte) bool {
+	id, _, _ := j.s.HostByKey(key(host))
+	return j.s.Trust.ConvictedAt(j.stage, id) != nil
+}
+
+// value returns a task's provisional result, or 0.
+func (j sampledJob) value(i uint64) byte {
+	if t, _ := j.s.Task(j.stage, i); t.State == state.TaskAccepted {
+		return j.s.AcceptedResult(t).Output[0]
+	}
+	return 0
+}
+
+func (j sampledJob) held() bool { return j.s.Work.Held(j.stage, 0, j.now) }
+
+func TestT6ResultsStayProvisionalWhileARefereeAttends(t *testing.T) {
+	j := newSampledJob(t, 1)
+	j.attend(10_000)
+	j.compute(0, right, 10, 20)
+	if !j.held() || !j.s.Work.Complete(j.stage) {
+		t.Fatal("the complete level does not wait for its sample")
+	}
+	j.now += 10_001
+	if j.held() {
+		t.Error("the level waits for a referee that has stopped calling")
+	}
+	j.attend(10_000)
+	if err := j.endSample(0, protocol.Certificate{Sample: 1}); err != nil || j.held() {
+		t.Errorf("the level still waits after its sample: %v", err)
+	}
+}
+
+func TestAMismatchConvictsAndReopens(t *testing.T) {
+	j := newSampledJob(t, 3)
+	j.attend(protocol.MaxStay)
+	j.compute(0, wrong, 10, 20)
+	j.compute(1, wrong, 10, 30)
+	j.compute(2, right, 40, 50)
+	if err := j.rule(publisher, ruling(0, right)); err != nil {
+		t.Fatal(err)
+	}
+	if !j.convicted(10) || !j.convicted(20) || j.convicted(30) || j.value(0)+j.value(1) != 0 || j.value(2) != right {
+		t.Fatal("the ruling did not withdraw exactly the results of the two liars")
+	}
+	if ids := j.give(j.host(11), j.stage, 1); len(ids) > 0 {
+		t.Error("another host of a convicted account got a task")
+	}
+	j.compute(0, wrong, 30) // the ruling judges later results too
+	if !j.convicted(30) {
+		t.Error("the third liar was not convicted")
+	}
+	j.compute(0, right, 40)
+	j.compute(1, right, 40, 50)
+	if err := j.endSample(0, protocol.Certificate{Sample: 3}); !protocol.HasCode(err, protocol.CodeConflict) {
+		t.Errorf("a sample of the earlier results was accepted: %v", err)
+	}
+	if err := j.endSample(j.s.Stage(j.stage).Sampling.Reopened, protocol.Certificate{Sample: 3, Round: 1}); err != nil {
+		t.Error(err)
+	}
+	j.copied()
+}
+
+func TestVotesPenalizeNobody(t *testing.T) {
+	j := newSampledJob(t, 1)
+	j.compute(0, right, 10)
+	j.compute(0, wrong, 20, 30)
+	if _, h, _ := j.s.HostByKey(key(10)); j.value(0) != wrong || h.Wrong > 0 || j.convicted(10) {
+		t.Fatalf("the value is %d, and the outvoted host is %+v", j.value(0), h)
+	}
+	j.attend(protocol.MaxStay)
+	if err := j.rule(publisher, ruling(0, right)); err != nil || j.value(0) != right || j.convicted(10) {
+		t.Errorf("the ruling did not restore the outvoted result: %v", err)
+	}
+}
+
+func TestADisputeWaitsOnlyWhileTheRefereeAttends(t *testing.T) {
+	j := newSampledJob(t, 1)
+	j.attend(10_000)
+	j.compute(0, right, 10)
+	j.compute(0, wrong, 20)
+	if j.s.Trust.Disputes(j.stage) != 1 || len(j.give(key(30), j.stage, 0)) > 0 {
+		t.Fatal("the dispute was not left to the referee")
+	}
+	j.now += 10_001
+	j.apply(&state.Review{Stage: j.stage})
+	j.compute(0, right, 30)
+	if j.value(0) != right || j.convicted(20) {
+		t.Error("the votes did not decide, or they convicted somebody")
+	}
+}
+
+func TestALyingPublisherHarmsOnlyItsOwnJobs(t *testing.T) {
+	j, rival := newSampledJob(t, 2), key(202)
+	j.must(&state.CreateProject{Request: j.request(rival), Name: "rival"})
+	j.must(&state.Publish{Request: j.request(rival), Project: "rival", App: "app", Program: program, Meter: 1, Size: 1000})
+	paid, other := j.sampledJob("science", publisher, 1), j.sampledJob("rival", rival, 1)
+	paid.compute(0, right, 10, 20)
+	j.lead()
+	other.compute(0, right, 10, 20)
+	j.compute(0, right, 10, 20)
+	id, _, _ := j.s.HostByKey(key(10))
+	credit := j.s.Host(id).Earned
+
+	if err := j.rule(rival, ruling(0, wrong)); !protocol.HasCode(err, protocol.CodeNotAllowed) {
+		t.Errorf("a stranger's ruling: %v", err)
+	}
+	if err := j.rule(publisher, ruling(0, wrong)); err != nil || !j.convicted(10) {
+		t.Fatalf("the publisher's ruling: %v", err)
+	}
+	if other.convicted(10) || other.value(0) != right {
+		t.Error("the conviction reached another publisher's job")
+	}
+	if now := j.s.Host(id).Earned; credit == 0 || now != credit {
+		t.Errorf("the host's credit went from %d to %d", credit, now)
+	}
+}
+
+func TestOnlyNamedKeysRefereeForTheCluster(t *testing.T) {
+	j, referee := newSampledJob(t, 1), key(203)
+	attend := func() *protocol.Error {
+		return j.apply(&state.Attend{Request: j.request(referee), Attend: protocol.Attend{Stay: protocol.MaxStay}})[0].Answer.Error
+	}
+	if err := attend(); !protocol.HasCode(err, protocol.CodeNotAllowed) {
+		t.Fatalf("a stranger attends: %v", err)
+	}
+	j.must(&state.SetOperator{Request: j.request(operator), Operator: protocol.Operator{Key: referee, Role: protocol.RoleReadOnly, Referee: true}})
+	if err := attend(); err != nil {
+		t.Fatal(err)
+	}
+	j.compute(0, wrong, 10, 20)
+	if err := j.rule(referee, ruling(0, right)); err != nil || !j.held() || !j.convicted(10) {
+		t.Errorf("the cluster's referee has no say: %v", err)
+	}
+}
+
+// refereeAtRandom sends one of a referee's requests, which need not make sense, about a random job.
+func (w *world) refereeAtRandom(rnd *rand.Rand) {
+	if w.s.Jobs() == 0 {
+		return
+	}
+	n := 1 + task.JobNumber(rnd.IntN(int(w.s.Jobs())))
+	if active := w.s.ActiveJobs(); len(active) > 0 && rnd.IntN(5) > 0 {
+		n = active[rnd.IntN(len(active))]
+	}
+	j, _ := w.s.Job(n)
+	stage := w.s.CurrentStage(n)
+	st := w.s.Stage(stage)
+	switch p := rnd.IntN(10); {
+	case p < 3:
+		scope := []protocol.Scope{{Job: j.ID}, {Project: "science"}, {}}[rnd.IntN(3)]
+		w.apply(&state.Attend{Request: w.request(publisher), Attend: protocol.Attend{Scope: scope, Stay: task.Millis(rnd.IntN(100_000))}})
+	case p < 6:
+		r := ruling(rnd.Uint64N(st.Count+1), right)
+		if i, ok := w.s.Work.Waiting(stage, 0, validation.Settles); ok {
+			r.Index = i
+		}
+		switch rnd.IntN(12) {
+		case 0:
+			r = protocol.Ruling{Index: r.Index}
+		case 1:
+			r = ruling(r.Index, wrong)
+			r.Rejects = true
+		}
+		rule := protocol.Rule{Job: j.ID, Level: st.Level, Round: uint8(rnd.IntN(3)), Arch: "amd", CPU: "x", Rulings: []protocol.Ruling{r}}
+		w.apply(&state.Rule{Request: w.request(publisher), Rule: rule})
+	case p < 8:
+		c := protocol.Certificate{Sample: rnd.Uint64N(st.Count + 2), Refuted: rnd.IntN(30) == 0}
+		w.apply(&state.EndSample{Request: w.request(publisher), Sample: protocol.EndSample{Job: j.ID, Level: st.Level, Reopened: st.Sampling.Reopened, Certificate: c}})
+	default:
+		w.apply(&state.Review{Stage: stage, Single: rnd.IntN(2) == 0}, &state.Review{Stage: 999})
+	}
+}
+
+// Whatever hosts, leaders and referees do, every invariant holds after every entry, and a restored replica goes on like
+// the others.
+func TestSamplingHoldsUnderChaos(t *testing.T) {
+	slow.Test(t)
+	seeds := uint64(4)
+	if *long {
+		seeds = 24
+	}
+	convicted, certified := 0, 0
+	for seed := range seeds {
+		var w *world
+		var step func()
+		if seed%2 == 0 {
+			c := newCrew(t, seed)
+			w, step = c.world, c.step
+		} else {
+			c := newChaos(t, seed)
+			w, step = c.world, c.step
+		}
+		t.Log("seed", seed)
+		rnd := rand.New(rand.NewPCG(seed, 4))
+		run := func(steps int) {
+			for range steps {
+				step()
+				if rnd.IntN(6) == 0 {
+					w.refereeAtRandom(rnd)
+				}
+			}
+		}
+		run(100) // these jobs keep the old rules
+		w.raise()
+		run(500)
+		restored, from := w.copied(), len(w.log)
+		run(200)
+		applyAll(t, restored, w.log[from:])
+		if restored.Digest() != w.s.Digest() {
+			t.Fatal("R3: the restored replica has another digest")
+		}
+		for stage := task.StageID(1); stage <= w.s.Stages(); stage++ {
+			if w.s.Stage(stage).Sampling.Certificate != nil {
+				certified++
+			}
+		}
+		for host := task.HostID(1); host <= 6; host++ {
+			if w.s.Trust.Convicted(host) != nil {
+				convicted++
+			}
+		}
+	}
+	if min(convicted, certified) < 3 {
+		t.Errorf("%d hosts were convicted and %d levels certified: too few to show anything", convicted, certified)
+	}
+}
