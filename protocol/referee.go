@@ -53,11 +53,12 @@ type Refereeing struct {
 type Case struct {
 	Job      task.JobID  `json:"job"`
 	Level    uint8       `json:"level"`
-	Disputes []uint64    `json:"disputes,omitempty"`    // tasks that wait for a ruling
-	Sampled  bool        `json:"sampled,omitempty"`     // the level needs a sample; otherwise only its disputes matter
-	Complete bool        `json:"complete,omitempty"`    // every task has a provisional result
-	Reopened uint64      `json:"reopened,omitempty"`    // how often a provisional result has been withdrawn
-	Deserted task.Millis `json:"deserted_ms,omitempty"` // how long only convicted volunteers have been there for its tasks
+	Disputes []uint64    `json:"disputes,omitempty"`       // tasks that wait for a ruling
+	Sampled  bool        `json:"sampled,omitempty"`        // the level needs a sample; otherwise only its disputes matter
+	Round    uint8       `json:"failed_samples,omitempty"` // how many samples have contained a wrong result
+	Complete bool        `json:"complete,omitempty"`       // every task has a provisional result
+	Reopened uint64      `json:"reopened,omitempty"`       // how often a provisional result has been withdrawn
+	Deserted task.Millis `json:"deserted_ms,omitempty"`    // how long only convicted volunteers have been there for its tasks
 }
 
 // Rule tells the cluster what a referee has found at one level of a job.
@@ -108,6 +109,7 @@ type SampleView struct {
 	Tasks       uint64 `json:"tasks"`                         // of level 0
 	Sample      uint64 `json:"sample,omitempty"`              // of those tasks, how many were recomputed
 	WrongAtMost uint64 `json:"wrong_at_most"`                 // results of level 0, at 95 % confidence
+	Round       uint8  `json:"failed_samples,omitempty"`      // how many samples of level 0 have contained a wrong result
 	Unchecked   uint64 `json:"reduction_unchecked,omitempty"` // tasks of the reduction that were not recomputed
 }
 

@@ -114,7 +114,7 @@ type JobView struct {
 	// Sample is missing for chains, and for jobs from before cluster version 4, which only a reader's own sample certifies.
 	Sample *SampleView `json:"sample,omitempty"`
 	Strict bool        `json:"strict_bound,omitempty"` // see Refereeing
-	Salt   task.JobID  `json:"id_salt,omitzero"`       // for task.JobIDOf; missing if the ID does not cover the specification
+	Salt   []byte      `json:"id_salt,omitempty"`      // for task.JobIDOf; missing if the ID does not cover the specification
 	Single uint64      `json:"unconfirmed,omitempty"`  // results accepted from one account, because convictions left no other
 
 	// CPUDifference is set if results of a pinned image differed between CPU classes. Until the job has ended, only its

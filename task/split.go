@@ -28,10 +28,13 @@ type Split struct {
 	Table *Table    `msgpack:"t,omitempty" since:"2"`
 }
 
-// Index is the digest of the list of pages that a publisher uploads with a split by lines or by a table.
+// Index is the digest of the list of pages that describe the tasks, if the split has one.
 func (s *Split) Index() Digest {
 	if s.Kind == SplitTable {
 		return s.Table.Index
+	}
+	if s.Kind == SplitExams {
+		return s.Exams.Index
 	}
 	return s.Lines.Index
 }

@@ -137,7 +137,7 @@ func (w *walker) job(ctx context.Context, n task.JobNumber) error {
 	}
 	j, spec := w.state.Job(n)
 	what, spent := fmt.Sprintf("job %s: ", j.ID), j.State != state.JobRunning
-	if err := w.inputs(ctx, spec, what, spent); err != nil {
+	if err := w.inputs(ctx, spec, what, spent && !state.KeepsInputs(j, spec)); err != nil {
 		return err
 	}
 	for _, id := range j.Stages {

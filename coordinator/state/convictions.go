@@ -73,11 +73,11 @@ func (s *Trust) convictAccount(stage task.StageID, i uint64, host task.HostID, r
 		Publisher: j.Account, Account: h.Account, Version: s.work.versionOf(stage), Blameless: h.Facts.Arch != r.Arch && !r.Rejects,
 		Finding: Finding{Job: j.ID, Level: s.work.stages.At(stage).Level, Index: i, Returned: returned, Accepted: r.vote().Output, At: s.cluster.Now},
 	}
-	if !c.Blameless {
-		s.registry.countWrong(host)
-	}
 	if h.Referee != 0 || s.since(c.Publisher, c.Account, s.cluster.Now) != nil {
 		return
+	}
+	if !c.Blameless {
+		s.registry.countWrong(host)
 	}
 	s.record(c)
 	affected := func(a *Attempt) bool {

@@ -90,7 +90,7 @@ func (s *reviser) toRevise(stage task.StageID) bool {
 		return false
 	}
 	if j.Sampled() {
-		return s.work.Exact(stage) && (st.Sampling.Doubted || st.Level > 0 && s.Errata(j.Stages[st.Level-1]) > 0)
+		return s.work.Exact(stage) && (st.Sampling.Doubted || s.readErrata(stage))
 	}
 	if st.Level == 0 {
 		return st.Bound != 0

@@ -159,12 +159,12 @@ func (s *Trust) drawCheck(slot uint32, streak uint8) bool {
 // tighten raises a stage's rate of spot checks after a sample has found wrong results.
 func (s *Work) tighten(stage task.StageID, round validation.Round) {
 	st := s.stages.At(stage)
-	if round <= st.Sampling.Round || s.certified(stage) || s.stageReleased(stage) {
+	if round <= st.Sampling.Round {
 		return
 	}
 	x := s.editSampling(stage)
-	x.Round = round
-	if s.spotChecked(stage) {
+	x.Round = min(round, maxRound)
+	if s.spotChecked(stage) && !s.certified(stage) && !s.stageReleased(stage) {
 		x.Undrawn = st.Cursor
 	}
 }

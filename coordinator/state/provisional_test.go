@@ -27,6 +27,8 @@ func (w *world) copiesNothing(read map[place]int) {
 			}
 			if t := shown.Task(i); t != nil && t.Fail == 0 {
 				read[place{stage, i}] = results
+			} else if j, _ := w.s.Job(n); j.Sampled() { // its machines may be the only honest ones left to replace a withdrawn result
+				delete(read, place{stage, i})
 			}
 		}
 	}

@@ -76,13 +76,20 @@ func (c *Rule) apply(s *State) Answer {
 		}
 	}
 	for _, f := range c.Final {
-		if host, ok := s.Registry.hostOf[f.Host]; ok {
+		host, ok := s.Registry.hostOf[f.Host]
+		if ok && (s.Work.Exact(stage) || s.Host(host).Facts.CPU == c.Rule.CPU) && !s.Trust.readErrata(stage) {
 			s.Trust.convictAccount(stage, f.Index, host, f.Output, &Ruling{Arch: c.Rule.Arch})
-			s.Work.doubt(stage)
 		}
+		s.Work.doubt(stage)
 	}
 	s.Work.tighten(stage, validation.Round(c.Rule.Round))
 	return Answer{}
+}
+
+// readErrata reports whether a stage reduces wrong results, so that even an honest host's result differs from a referee's.
+func (s *reviser) readErrata(stage task.StageID) bool {
+	level := s.work.stages.At(stage).Level
+	return level > 0 && s.Errata(s.work.jobOf(stage).Stages[level-1]) > 0
 }
 
 // mayReopen reports whether the verdict on a task can still change.

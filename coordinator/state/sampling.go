@@ -18,6 +18,8 @@ const (
 	firstStay task.Millis = 5_000
 	// maxHeldChunks bounds the memory of a level that waits for its sample. Earlier chunks are released without it.
 	maxHeldChunks = 512
+	// maxRound bounds the work of finding out what a certificate shows.
+	maxRound = 16
 )
 
 // Sampling is the state of a stage's checks under these rules.
@@ -62,6 +64,14 @@ type Refereeing struct {
 	Until  task.Millis `msgpack:"u,omitempty"` // the service time until which the publisher is waiting
 }
 
+// SaltBytes returns the salt in a form that nobody mistakes for a job's ID, or nil if there is none.
+func (r Refereeing) SaltBytes() []byte {
+	if r.Salt.IsZero() {
+		return nil
+	}
+	return r.Salt[:]
+}
+
 func (c *Cluster) newRefereeing(salt task.JobID, wish protocol.Refereeing) Refereeing {
 	r := Refereeing{Salt: salt, Strict: wish.Strict}
 	if wish.Attends {
@@ -71,9 +81,9 @@ func (c *Cluster) newRefereeing(salt task.JobID, wish protocol.Refereeing) Refer
 }
 
 // MayReferee reports whether a key may be the referee of an account's jobs. Account 0 stands for all accounts.
-func (s *State) MayReferee(key task.Key, publisher task.AccountID) bool {
+func (s *Registry) MayReferee(key task.Key, publisher task.AccountID) bool {
 	i := placeOf(s.cluster.Operators, key)
-	return i >= 0 && s.cluster.Operators[i].Referee || publisher != 0 && s.Account(publisher).Key == key
+	return i >= 0 && s.cluster.Operators[i].Referee || publisher != 0 && s.accounts.At(publisher).Key == key
 }
 
 // RefuseScope returns why a key may not be the referee of a scope, or nil.
@@ -92,7 +102,7 @@ func (s *State) RefuseScope(key task.Key, scope protocol.Scope) *protocol.Error 
 	switch {
 	case !found:
 		return protocol.Refuse(protocol.CodeNotFound, "there is no such job or project to referee")
-	case !s.MayReferee(key, publisher):
+	case !s.Registry.MayReferee(key, publisher):
 		return protocol.Refuse(protocol.CodeNotAllowed, "account %s is neither the publisher nor one of the cluster's referees", key)
 	}
 	return nil
@@ -203,7 +213,7 @@ func (s *Work) certify(stage task.StageID, reopened uint64, c protocol.Certifica
 	was := st.Sampling.Certificate
 	open := was == nil && !s.stageReleased(stage)
 	switch {
-	case c.Sample > st.Count || s.jobOf(stage).Of != 0:
+	case c.Sample > st.Count || c.Round > maxRound || s.jobOf(stage).Of != 0:
 		return protocol.Refuse(protocol.CodeInvalid, "the sample does not fit the job")
 	case open && !c.Refuted && (!s.Complete(stage) || reopened != st.Sampling.Reopened):
 		return protocol.Refuse(protocol.CodeConflict, "the results have changed since the sample was compared with them")

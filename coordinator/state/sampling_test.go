@@ -126,6 +126,15 @@ func TestAMismatchConvictsAndReopens(t *testing.T) {
 	j.copied()
 }
 
+func TestACertificateMustFitItsJob(t *testing.T) {
+	j := newSampledJob(t, 1_000_000_000)
+	for _, c := range []protocol.Certificate{{Sample: 2_000_000_000}, {Sample: 500_000_000, Round: 30, Refuted: true}} {
+		if err := j.endSample(0, c); !protocol.HasCode(err, protocol.CodeInvalid) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
 func TestVotesPenalizeNobody(t *testing.T) {
 	j := newSampledJob(t, 1)
 	j.compute(0, right, 10)
@@ -229,7 +238,7 @@ func (w *world) refereeAtRandom(rnd *rand.Rand) {
 		}
 		rule := protocol.Rule{Job: j.ID, Level: st.Level, Round: uint8(rnd.IntN(3)), Arch: "amd", CPU: "x", Rulings: []protocol.Ruling{r}}
 		w.apply(&state.Rule{Request: w.request(publisher), Rule: rule})
-	case p < 8:
+	case p < 9:
 		c := protocol.Certificate{Sample: rnd.Uint64N(st.Count + 2), Refuted: rnd.IntN(30) == 0}
 		w.apply(&state.EndSample{Request: w.request(publisher), Sample: protocol.EndSample{Job: j.ID, Level: st.Level, Reopened: st.Sampling.Reopened, Certificate: c}})
 	default:
@@ -241,7 +250,7 @@ func (w *world) refereeAtRandom(rnd *rand.Rand) {
 // the others.
 func TestSamplingHoldsUnderChaos(t *testing.T) {
 	slow.Test(t)
-	seeds := uint64(4)
+	seeds := uint64(6)
 	if *long {
 		seeds = 24
 	}

@@ -209,7 +209,7 @@ func (c *chaos) siteStep() (submitted []task.JobNumber) {
 // The world checks every invariant after every entry, and audits the public log at the end.
 func TestSitesHoldUnderChaos(t *testing.T) {
 	slow.Test(t)
-	seeds, within := uint64(2), uint64(0)
+	seeds, within := uint64(4), uint64(0)
 	if *long {
 		seeds = 24
 	}

@@ -22,7 +22,7 @@ const honestValue, forgedValue = 1, 2
 
 func newDeserted(t *testing.T) *deserted {
 	d := &deserted{world: newWorld(t), facts: protocol.HostFacts{OS: "linux", Batch: true, Region: "DE"}}
-	d.raise()
+	d.raiseTo(3)
 	veterans := append(d.allocations(0, 12), d.allocations(0, 12)...)
 	d.start(600)
 	d.run(veterans, honestValue)

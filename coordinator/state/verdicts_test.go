@@ -8,8 +8,10 @@ import (
 )
 
 // raise brings the cluster to the newest version.
-func (w *world) raise() {
-	for v := w.s.Version() + 1; v <= state.Newest; v++ {
+func (w *world) raise() { w.raiseTo(state.Newest) }
+
+func (w *world) raiseTo(version uint16) {
+	for v := w.s.Version() + 1; v <= version; v++ {
 		w.must(&state.RaiseVersion{Version: v})
 	}
 }

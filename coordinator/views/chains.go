@@ -70,7 +70,7 @@ func chainRow(v *state.State, n state.ChainNumber) protocol.JobView {
 // chainView returns everything that the reader may see of a chain.
 func chainView(v *state.State, n state.ChainNumber, reader task.Key, there *Census) protocol.JobView {
 	out := chainRow(v, n)
-	out.Salt = v.Chains.At(n).Refereeing.Salt
+	out.Salt = v.Chains.At(n).Refereeing.SaltBytes()
 	out.Reason = visibleReason(v, v.Chains.At(n).Reason, out.Publisher, reader)
 	addRetention(v, &out, reader)
 	var roots [][]task.RoundRoots

@@ -28,7 +28,7 @@ func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case,
 				}
 				c := caseOf(v, n, scope)
 				j, _ := v.Job(n)
-				if stall := v.Trust.Stalled(stage); stall != nil && stall.Convicted && (j.Attempts > 0 || j.Of != 0) {
+				if stall := v.Trust.Stalled(stage); stall != nil && stall.Convicted && (j.Of != 0 || j.Wrong > 0 && littleToLose(v.Stage(stage))) {
 					stalls[len(cases)], c.Deserted = stall, now-max(j.Submitted, j.Moved)
 				}
 				cases = append(cases, c)
@@ -46,8 +46,14 @@ func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case,
 	return cases, nil
 }
 
+// littleToLose reports whether a level may be given up. Otherwise one convicted account could have a job stopped
+// whenever the honest volunteers pause.
+func littleToLose(st *state.Stage) bool {
+	return st.Sampling.Round > 0 || st.Level == 0 && st.Accepted <= validation.DisputeBudget(st.Count)
+}
+
 // jobsIn returns the jobs in a scope that run or await errata, with their examinations. A standing referee leaves a job
-// to its publisher while the publisher waits.
+// to a more specific one, since two samples would give the liars two chances.
 func jobsIn(v *state.State, scope protocol.Scope, now task.Millis) (jobs []task.JobNumber) {
 	candidates := v.ActiveJobs()
 	if chain, ok := v.Chains.ByID(scope.Job); ok {
@@ -64,7 +70,7 @@ func jobsIn(v *state.State, scope protocol.Scope, now task.Millis) (jobs []task.
 			jobs = append(jobs, n, j.Exam)
 		case !scope.Job.IsZero():
 			jobs = append(jobs, n)
-		case v.Work.PublisherWaits(n, now):
+		case v.Work.PublisherWaits(n, now), project == 0 && v.ServiceTime(now) < v.Project(j.Project).Attended:
 		case j.Project == project, project == 0 && !task.PlatformOf(spec.MeterOf(v.Stage(v.CurrentStage(n)).Level)).Native():
 			jobs = append(jobs, n)
 		}
@@ -77,7 +83,7 @@ func caseOf(v *state.State, n task.JobNumber, scope protocol.Scope) protocol.Cas
 	stage := v.CurrentStage(n)
 	st := v.Stage(stage)
 	c := protocol.Case{
-		Job: j.ID, Level: st.Level, Reopened: st.Sampling.Reopened, Complete: v.Work.Complete(stage),
+		Job: j.ID, Level: st.Level, Round: uint8(st.Sampling.Round), Reopened: st.Sampling.Reopened, Complete: v.Work.Complete(stage),
 		Sampled: j.Of == 0 && st.Sampling.Certificate == nil && !v.StageReleased(stage),
 	}
 	for i, ok := v.Work.Waiting(stage, 0, validation.Settles); ok && len(c.Disputes) < protocol.MaxRulings; i, ok = v.Work.Waiting(stage, i+1, validation.Settles) {
@@ -93,7 +99,7 @@ func sampleView(v *state.State, j *state.Job, spec *task.JobSpec) *protocol.Samp
 	if !j.Sampled() || j.Of != 0 {
 		return nil
 	}
-	out := &protocol.SampleView{State: protocol.SampleUncertified, Tasks: spec.Count(0), WrongAtMost: spec.Count(0)}
+	out := &protocol.SampleView{State: protocol.SampleUncertified, Tasks: spec.Count(0), WrongAtMost: spec.Count(0), Round: uint8(v.Stage(j.Stages[0]).Sampling.Round)}
 	for level := uint8(1); level < spec.Levels(); level++ {
 		out.Unchecked += spec.Count(level)
 	}
@@ -101,7 +107,7 @@ func sampleView(v *state.State, j *state.Job, spec *task.JobSpec) *protocol.Samp
 		st := v.Stage(id)
 		switch c := st.Sampling.Certificate; {
 		case c != nil && c.Refuted, st.Sampling.Doubted && (c == nil || c.Sample == 0):
-			return &protocol.SampleView{State: protocol.SampleRefuted, Tasks: out.Tasks, WrongAtMost: out.Tasks}
+			return &protocol.SampleView{State: protocol.SampleRefuted, Tasks: out.Tasks, WrongAtMost: out.Tasks, Round: out.Round}
 		case c == nil && st.Level == 0 && j.State == state.JobRunning && !v.StageReleased(id):
 			out.State = protocol.SamplePending
 		case c == nil || c.Sample == 0:

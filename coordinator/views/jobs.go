@@ -175,7 +175,7 @@ func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView 
 	if spec.Packed() {
 		out.Calls = spec.Rows()
 	}
-	out.Sample, out.Strict, out.Salt = sampleView(v, j, spec), j.Refereeing.Strict, j.Refereeing.Salt
+	out.Sample, out.Strict, out.Salt = sampleView(v, j, spec), j.Refereeing.Strict, j.Refereeing.SaltBytes()
 	for _, id := range j.Stages {
 		st := v.Stage(id)
 		out.Single += st.Sampling.Single

@@ -56,7 +56,7 @@ func (s *Reader) Level(id string, number uint64, reader task.Key) (l Level, err 
 		}
 		l.Stage, l.sites = j.Stages[number], spec.Check.TrustedSites
 		l.Count = v.Stage(l.Stage).Count
-		l.Provisional = !reader.IsZero() && v.MayReferee(reader, j.Account)
+		l.Provisional = !reader.IsZero() && v.Registry.MayReferee(reader, j.Account)
 		l.named, l.native = j.Sampled(), task.PlatformOf(spec.MeterOf(uint8(number))).Native()
 	})
 	return l, cmp.Or(err, missing)

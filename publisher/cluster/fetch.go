@@ -46,7 +46,14 @@ func (c *Client) WarnOfOtherJobs(ctx context.Context, j protocol.JobView, warn f
 // and a Folder for a chain. jobDone is called after each job of a chain.
 // If the sample finds wrong results, it still downloads them, and returns the report together with the error.
 func (c *Client) Download(ctx context.Context, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
-	report, refuted := c.certify(ctx, j)
+	whole := j
+	if j.PartOf != nil && c.Owns(j) { // its results rest on the earlier jobs of its chain
+		var err error
+		if whole, err = c.Job(ctx, j.PartOf.Chain); err != nil {
+			return nil, err
+		}
+	}
+	report, refuted := c.certify(ctx, whole)
 	if report == nil && refuted != nil {
 		return nil, refuted
 	}

@@ -20,7 +20,7 @@ import (
 func (r *Referee) Check(ctx context.Context, views ...protocol.JobView) (report Report, _ error) {
 	defer prune()
 	b := &budget{}
-	for _, v := range views {
+	for k, v := range views {
 		jobs, err := r.jobsOf(ctx, v)
 		if err != nil {
 			return nil, err
@@ -29,6 +29,9 @@ func (r *Referee) Check(ctx context.Context, views ...protocol.JobView) (report 
 			f, err := r.heal(ctx, j, b, r.age(v))
 			if err != nil {
 				return nil, err
+			}
+			if k+1 < len(views) && len(f.Mismatches) > 0 && !hasLies(f.Mismatches) { // a later job of the sweep may retry them
+				f.State, f.Mismatches, f.Why = protocol.SampleUncertified, nil, "some of its failed tasks succeed on this machine"
 			}
 			if v.Chain != nil && f.Errata {
 				f.State, f.Why = protocol.SampleRefuted, "Errata do not reach the jobs that have read them, so submit the chain again with --watch"
@@ -82,15 +85,18 @@ func (r *Referee) heal(ctx context.Context, v protocol.JobView, b *budget, age t
 		}
 		r.Say("In the sample of job %s, %s. The results are final, so the cluster is computing errata.", v.Job, describe(f.Mismatches))
 		b.renew()
-		timed, stop := b.spend(ctx, age)
-		_ = r.serve(timed, protocol.Scope{Job: v.Job}, func(cases []protocol.Case) bool { // the errata tell how far it came
+		timed, stop := b.spend(ctx, age, r.asked())
+		obstacle := r.serve(timed, protocol.Scope{Job: v.Job}, func(cases []protocol.Case) bool {
 			return len(cases) > 0 && !slices.ContainsFunc(cases, func(c protocol.Case) bool { return c.Deserted > 5_000 })
 		})
 		stop()
 		b.renew()
 		before := v.Errata
 		if v, err = r.jobView(ctx, v.Job); err != nil || v.Errata == before {
-			f.Why = "No volunteer has computed the errata yet. Run this command again later, or submit the job again"
+			f.Why = "The errata are not ready. To wait for them, run this command again with --sample N"
+			if obstacle != nil && !errors.Is(obstacle, context.DeadlineExceeded) {
+				f.Why = "This machine could not confirm the errata: " + obstacle.Error()
+			}
 			break
 		}
 	}
@@ -119,9 +125,11 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 	if len(v.Levels) != int(j.spec.Levels()) {
 		return f, fmt.Errorf("%w: job %s lacks some levels", publisher.ErrAnswer, v.Job)
 	}
-	below, announced := task.Digest{}, true
+	below, announced, told := task.Digest{}, true, cmp.Or(v.Sample, &protocol.SampleView{})
+	refuted := told.State == protocol.SampleRefuted && v.Errata == 0 // a luckier sample cannot undo that
+	j.corrected = v.Errata > 0
 	for level, l := range v.Levels {
-		s := &sampler{job: j, level: uint8(level)}
+		s := &sampler{job: j, level: uint8(level), failed: validation.Round(told.Round)}
 		x := j.state(s.level)
 		if v.Errata > 0 || x.Root != l.Root || x.Below != below || !s.ended(x) {
 			if x, err = s.sampleIfAble(ctx, b, age); err != nil {
@@ -137,11 +145,11 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 		case v.Sample == nil:
 		case len(x.Wrong) > 0:
 			err = j.report(ctx, s.level, x)
-			f.correctable = !j.native(s.level) && j.spec.Compare == nil && (level > 0 || j.spec.Prove == nil) && x.hasLies()
+			f.correctable = !j.native(s.level) && j.spec.Compare == nil && (level > 0 || j.spec.Prove == nil) && hasLies(x.Wrong)
 			if !f.correctable {
-				f.Why = "The results are final, and the cluster cannot correct these. Submit the job again with --watch"
+				f.Why = "The results are final, and the cluster cannot correct these. Retry failed tasks, or submit the job again, with --watch"
 			}
-		case x.Sample > 0 && (!announced || v.Sample.State != protocol.SampleCertified):
+		case x.Sample > 0 && !refuted && (!announced || v.Sample.State != protocol.SampleCertified):
 			certificate := protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round)}
 			_, _ = j.account.Call(ctx, protocol.PurposeEndSample, protocol.EndSample{Job: j.id, Level: s.level, Certificate: certificate}) // only for other readers
 		}
@@ -149,7 +157,9 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 			break
 		}
 	}
-	if f.State == protocol.SampleUncertified {
+	if refuted && len(f.Mismatches) == 0 {
+		f.SampleView, f.Why = *told, "Run this command on the machine that found them, or submit the job again"
+	} else if f.State == protocol.SampleUncertified {
 		f.Why += ". To certify it, run sheaf job fetch with --sample N on a machine that can compute its tasks"
 	}
 	return f, err
@@ -157,10 +167,7 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 
 // sampleIfAble is timedSample for a finished level. If this machine cannot repeat the tasks, the outcome says why.
 func (s *sampler) sampleIfAble(ctx context.Context, b *budget, age time.Duration) (levelRecord, error) {
-	timed, stop := ctx, func() {}
-	if !s.patient() {
-		timed, stop = b.spend(ctx, age)
-	}
+	timed, stop := b.spend(ctx, age, s.patient())
 	err := s.prepare(timed, s.level)
 	if timed.Err() != nil {
 		err = errOutOfTime
@@ -235,6 +242,7 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder)
 	}
 	r.Offer(folder.Index())
 	j := r.newJob(m.Job, folder.Spec, r.folderResults(folder))
+	j.corrected = m.Errata != nil
 	for level := range j.spec.Levels() {
 		x, err := (&sampler{job: j, level: level}).sampleIfAble(ctx, &budget{}, 0)
 		if err != nil {

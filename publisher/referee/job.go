@@ -25,11 +25,12 @@ import (
 // job is a job whose tasks this machine can repeat.
 type job struct {
 	*Referee
-	id      task.JobID
-	spec    *task.JobSpec
-	strict  bool // the sample must show the job's bound
-	results results
-	unlock  func() error // nil if the record is not saved
+	id        task.JobID
+	spec      *task.JobSpec
+	strict    bool // the sample must show the job's bound
+	corrected bool // it has errata
+	results   results
+	unlock    func() error // nil if the record is not saved
 
 	programs sync.Map // of task.Digest to io.ReaderAt
 
@@ -101,7 +102,7 @@ func (j *job) close() {
 }
 
 // patient reports whether the user has asked for a sample of a certain size, which no budget may cut short.
-func (j *job) patient() bool { return j.strict || j.Sample > 0 || j.Bound > 0 }
+func (j *job) patient() bool { return j.strict || j.asked() }
 
 // maxDefaultInputs is how much a sample that nobody asked for may copy or download, in bytes.
 const maxDefaultInputs = 8 << 30

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -92,9 +91,4 @@ func (rec *record) level(level uint8) *levelRecord {
 		rec.Levels[level].Own = map[uint64]own{}
 	}
 	return rec.Levels[level]
-}
-
-// hasLies reports whether the sample contains a wrong result, rather than only tasks that should not have failed.
-func (x *levelRecord) hasLies() bool {
-	return slices.ContainsFunc(x.Wrong, func(m Mismatch) bool { return !m.Failed })
 }

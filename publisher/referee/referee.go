@@ -35,6 +35,9 @@ type Config struct {
 	Progress func(done, all uint64)           // is called while the user waits for a sample, by one goroutine at a time
 }
 
+// asked reports whether the user has chosen the size of the sample.
+func (c Config) asked() bool { return c.Sample > 0 || c.Bound > 0 }
+
 // Referee recomputes tasks in the sandbox. Several goroutines may use it.
 type Referee struct {
 	Config
@@ -79,7 +82,7 @@ func (r *Referee) size(j *job, level uint8, round validation.Round) uint64 {
 	switch {
 	case level > 0: // one wrong task spoils a reduction
 		return min(tasks, maxHeld/uint64(j.spec.Reduce.FanIn))
-	case j.spec.Prove != nil && r.Sample == 0 && r.Bound == 0:
+	case j.spec.Prove != nil && !r.asked():
 		return min(tasks, maxHeld)
 	case !j.patient():
 		return round.Grown(tasks, validation.DefaultSample(tasks))
@@ -110,8 +113,12 @@ type budget struct {
 	spent time.Duration
 }
 
-// spend returns a context that ends when the budget of a job of some age is used up. The caller must call stop.
-func (b *budget) spend(ctx context.Context, age time.Duration) (_ context.Context, stop func()) {
+// spend returns a context that ends when the budget of a job of some age is used up, unless the user is patient. The
+// caller must call stop.
+func (b *budget) spend(ctx context.Context, age time.Duration, patient bool) (_ context.Context, stop func()) {
+	if patient {
+		return context.WithCancel(ctx)
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	began := time.Now()
@@ -147,12 +154,12 @@ func (r *Referee) specOf(ctx context.Context, v protocol.JobView) ([]byte, error
 
 // checkSpec compares a specification with a job's ID and with what this machine has submitted. It reports whether either
 // was possible: the IDs of older jobs, and those of a chain's rounds, do not cover their specifications.
-func checkSpec(id, salt task.JobID, spec []byte) (checked bool, err error) {
-	submitted := loadRecord(id).Spec
-	if !salt.IsZero() && task.JobIDOf(salt, spec) != id || !submitted.IsZero() && submitted != task.Sum(spec) {
+func checkSpec(id task.JobID, salt, spec []byte) (checked bool, err error) {
+	submitted, salted := loadRecord(id).Spec, len(salt) == len(id)
+	if salted && task.JobIDOf(task.JobID(salt), spec) != id || !submitted.IsZero() && submitted != task.Sum(spec) {
 		return false, fmt.Errorf("%w: this is not the specification that job %s was submitted with", publisher.ErrAnswer, id)
 	}
-	return !salt.IsZero() || !submitted.IsZero(), nil
+	return salted || !submitted.IsZero(), nil
 }
 
 // age returns how long a job took, or has been running.

@@ -23,6 +23,11 @@ type Mismatch struct {
 	Ruling   protocol.Ruling `json:"ruling"`
 }
 
+// hasLies reports whether some mismatches are wrong results, rather than tasks that should not have failed.
+func hasLies(all []Mismatch) bool {
+	return slices.ContainsFunc(all, func(m Mismatch) bool { return !m.Failed })
+}
+
 // Finding is what this machine's samples show about one job.
 type Finding struct {
 	Job task.JobID `json:"job"`

@@ -152,7 +152,7 @@ func (r *Referee) folderResults(f *publisher.JobFolder) results {
 
 // returnedBy returns the accounts behind a task's result and their CPU classes, as far as the cluster says.
 func (j *job) returnedBy(ctx context.Context, level uint8, i uint64) (accounts, cpus []string) {
-	if j.account == nil {
+	if j.account == nil || level > 0 && j.corrected { // the reduction may have been honest, but read a wrong result
 		return nil, nil
 	}
 	page, _ := account.Get[protocol.AttemptPage](ctx, j.account, protocol.AttemptsPath(j.id, level, i, 1)+"&accepted=1")

@@ -31,6 +31,7 @@ var (
 type sampler struct {
 	*job
 	level   uint8
+	failed  validation.Round   // how many samples have failed, as the cluster says, including other referees'
 	running singleflight.Group // so that precompute and compare share a task that is running
 
 	claimed map[uint64]result // the cluster's results for the drawn tasks
@@ -60,16 +61,21 @@ func (s *sampler) each(tasks int, fn func(place int)) {
 	_ = g.Wait() // fn reports its own errors
 }
 
+// nextRound returns the round for results that no draw has met yet.
+func (s *sampler) nextRound() validation.Round {
+	x := s.state(s.level)
+	if !x.Root.IsZero() {
+		x.Round++
+	}
+	return max(x.Round, min(s.failed, validation.LastRound))
+}
+
 // precompute computes the next sample while the volunteers are still working.
 func (s *sampler) precompute(ctx context.Context) {
 	if s.level > 0 || s.spec.Prove != nil { // these need the volunteers' results
 		return
 	}
-	x := s.state(0)
-	if !x.Root.IsZero() {
-		x.Round++
-	}
-	tasks := s.draw(x.Round)
+	tasks := s.draw(s.nextRound())
 	s.each(len(tasks), func(place int) { _, _ = s.own(ctx, tasks[place]) }) // compare will meet any error again
 }
 
@@ -97,9 +103,9 @@ func (s *sampler) own(ctx context.Context, i uint64) (own, error) {
 // fix reads the level's results, and records which round's draw meets them. Results that differ from those of the last
 // round begin a new round. It returns the tasks that had wrong results before, and the draw.
 func (s *sampler) fix(ctx context.Context) (suspects, drawn []uint64, err error) {
-	was := s.state(s.level)
+	was, next := s.state(s.level), s.nextRound()
 	wanted := map[uint64]bool{}
-	for _, i := range slices.Concat(was.Suspects, s.draw(was.Round), s.draw(was.Round+1)) {
+	for _, i := range slices.Concat(was.Suspects, s.draw(was.Round), s.draw(next)) {
 		wanted[i] = true
 	}
 	examiner, _ := s.spec.Examiner()
@@ -115,10 +121,7 @@ func (s *sampler) fix(ctx context.Context) (suspects, drawn []uint64, err error)
 		if x.Root == root && x.Below == below {
 			return
 		}
-		if !x.Root.IsZero() {
-			x.Round++
-		}
-		*x = levelRecord{Round: x.Round, Root: root, Below: below, Suspects: x.Suspects, Own: x.Own}
+		*x = levelRecord{Round: next, Root: root, Below: below, Suspects: x.Suspects, Own: x.Own}
 	})
 	return was.Suspects, s.draw(s.state(s.level).Round), err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -20,8 +21,10 @@ import (
 
 const (
 	pollEvery = 250 * time.Millisecond // for one job; a standing referee asks a quarter as often
-	// stay is how long a referee that was killed holds results back. It renews its attendance three times as often.
+	// stay is how long a referee that was killed holds results back.
 	stay = 45 * time.Second
+	// grace is the same for one that leaves. Other referees of the scope renew their attendance within that time.
+	grace = 5 * time.Second
 	// desertedFor is the least time for which a job waits for new volunteers once all of them have been convicted. An
 	// older job waits for as long as it had been running.
 	desertedFor = 20 * time.Second
@@ -60,7 +63,7 @@ func (r *Referee) serve(ctx context.Context, scope protocol.Scope, goOn func([]p
 		}
 		for _, c := range cases {
 			if hearings[nameOf(c)] == nil && (c.Sampled || len(c.Disputes) > 0) {
-				h := &hearing{cases: make(chan protocol.Case, 1), budget: shared, scope: scope, asked: map[uint64]bool{}}
+				h := &hearing{cases: make(chan protocol.Case, 1), budget: shared, scope: scope}
 				hearings[nameOf(c)] = h
 				heard, cancel := context.WithCancel(ctx)
 				h.stop = cancel
@@ -94,7 +97,7 @@ func refused(err error) bool {
 func (r *Referee) attend(ctx context.Context, scope protocol.Scope) error {
 	for {
 		_, err := r.account.Call(ctx, protocol.PurposeAttend, protocol.Attend{Scope: scope, Stay: task.Millis(stay.Milliseconds())})
-		if refused(err) || !pace.Sleep(ctx, stay/3) {
+		if refused(err) || !pace.Sleep(ctx, grace-time.Second) {
 			return err
 		}
 	}
@@ -104,7 +107,7 @@ func (r *Referee) attend(ctx context.Context, scope protocol.Scope) error {
 func (r *Referee) leave(ctx context.Context, scope protocol.Scope) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
-	_, _ = r.account.Call(ctx, protocol.PurposeAttend, protocol.Attend{Scope: scope})
+	_, _ = r.account.Call(ctx, protocol.PurposeAttend, protocol.Attend{Scope: scope, Stay: task.Millis(grace.Milliseconds())})
 }
 
 // hearing looks after one level of a running job.
@@ -116,21 +119,26 @@ type hearing struct {
 	budget *budget
 	view   protocol.JobView // of the job, or of its chain
 	unable error            // why this machine cannot repeat the tasks
-	asked  map[uint64]bool  // the disputes so far
+	asked  uint64           // the disputes so far
 	ruled  task.Digest      // the root of the results that the latest mismatches were reported for
 }
 
 func (h *hearing) tell(c protocol.Case) {
+	h.forget()
+	h.cases <- c
+}
+
+// forget drops news that is out of date.
+func (h *hearing) forget() {
 	select {
 	case <-h.cases:
 	default:
 	}
-	h.cases <- c
 }
 
 // run follows the level until ctx ends. It returns an error only if the referee of a single job should leave.
 func (h *hearing) run(ctx context.Context, r *Referee, first protocol.Case) error {
-	h.level, h.job = first.Level, r.newJob(first.Job, nil, nil)
+	h.level, h.failed, h.job = first.Level, validation.Round(first.Round), r.newJob(first.Job, nil, nil)
 	if h.scope.Job.IsZero() {
 		h.budget = &budget{}
 	}
@@ -156,7 +164,7 @@ func (h *hearing) run(ctx context.Context, r *Referee, first protocol.Case) erro
 			err = h.certify(ctx, c, ahead)
 			ahead.end()
 			ahead = nil
-		case c.Sampled && c.Deserted > 0:
+		case c.Sampled && c.Deserted > 0 && !h.scope.Job.IsZero(): // otherwise nobody is waiting
 			err = h.abandon(ctx, c)
 		}
 		failures++
@@ -178,6 +186,9 @@ func (h *hearing) open(ctx context.Context) (err error) {
 		return err
 	}
 	h.job = j
+	if h.level >= j.spec.Levels() {
+		return fmt.Errorf("%w: job %s has no level %d", publisher.ErrAnswer, h.id, h.level)
+	}
 	if !h.scope.Job.IsZero() && h.scope.Job != h.id {
 		h.view, err = h.jobView(ctx, h.scope.Job)
 	}
@@ -186,14 +197,14 @@ func (h *hearing) open(ctx context.Context) (err error) {
 
 // settle rules on disputed tasks. It computes them afresh, because a quick answer would reveal that a task was drawn.
 func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
-	disputes := slices.DeleteFunc(c.Disputes, func(i uint64) bool { return h.asked[i] })
-	able := h.unable == nil && uint64(len(h.asked)) < h.disputeBudget()
+	disputes := c.Disputes
+	able := h.unable == nil && h.asked < h.disputeBudget()
 	if able {
 		disputes = disputes[:min(len(disputes), 4*h.Cores)] // a conviction may make the others unnecessary
 	}
 	rulings, errs := make([]protocol.Ruling, len(disputes)), make([]error, len(disputes))
 	var below map[uint64]result
-	if able && h.level > 0 && len(disputes) > 0 {
+	if able && h.level > 0 {
 		var err error
 		_, below, err = h.readLevel(ctx, h.level-1, true, func(i uint64) bool { return slices.Contains(disputes, i/uint64(h.spec.Reduce.FanIn)) })
 		if err != nil {
@@ -217,22 +228,16 @@ func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
 		h.unable = errUnstable
 		return nil
 	}
-	if len(rulings) == 0 {
-		return nil
-	}
-	if err := h.rule(ctx, h.level, 0, rulings); err != nil {
-		return err
-	}
-	for _, i := range disputes {
-		h.asked[i] = true
-	}
-	return nil
+	h.asked += uint64(len(disputes))
+	err := h.rule(ctx, h.level, 0, rulings)
+	h.forget()
+	return err
 }
 
 // disputeBudget returns how many disputes the referee settles. An examination needs a ruling for every erratum.
 func (h *hearing) disputeBudget() uint64 {
 	if h.spec.Split.Kind == task.SplitExams {
-		return h.spec.Count(0)
+		return math.MaxUint64
 	}
 	return validation.DisputeBudget(h.spec.Count(h.level))
 }
@@ -254,7 +259,7 @@ func (h *hearing) certify(ctx context.Context, c protocol.Case, ahead *backgroun
 			h.ruled = x.Root
 			return h.report(ctx, h.level, x)
 		}
-		end.Certificate = protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round), Refuted: x.hasLies() && x.Round >= validation.LastRound}
+		end.Certificate = protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round), Refuted: hasLies(x.Wrong) && x.Round >= validation.LastRound}
 	}
 	_, err := h.account.Call(ctx, protocol.PurposeEndSample, end)
 	return err
@@ -262,10 +267,7 @@ func (h *hearing) certify(ctx context.Context, c protocol.Case, ahead *backgroun
 
 // timedSample is sample within a budget, unless the user is patient. It stops ahead when the time is up.
 func (s *sampler) timedSample(ctx context.Context, b *budget, age time.Duration, ahead *background) (levelRecord, error) {
-	if s.patient() {
-		return s.sample(ctx, ctx)
-	}
-	timed, stop := b.spend(ctx, age)
+	timed, stop := b.spend(ctx, age, s.patient())
 	defer stop()
 	context.AfterFunc(timed, ahead.cancel)
 	return s.sample(ctx, timed)
