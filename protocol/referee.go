@@ -115,7 +115,7 @@ type SampleView struct {
 
 // String says what the sample shows, as a clause.
 func (v SampleView) String() string {
-	text := fmt.Sprintf("certified: %s of %s tasks were recomputed and match, so at most %s results (%s %%) are wrong, at 95 %% confidence",
+	text := fmt.Sprintf("certified: %s of %s tasks were recomputed and match, so at most %s (%s %%) can be wrong, at 95 %% confidence",
 		quantity.Grouped(v.Sample), quantity.Grouped(v.Tasks), quantity.Grouped(v.WrongAtMost), percentUp(v.WrongAtMost, v.Tasks))
 	switch {
 	case v.State == SamplePending:

@@ -155,7 +155,7 @@ func (j *JobFolder) blobAt(at place, in task.Input) Blob {
 	}}
 }
 
-// EachResult calls fn for a level's final results in task order, with errata applied. The outputs are those in the
+// EachResult calls fn for a level's final results in task order. The outputs are those in the
 // result's list, or nil if the directory does not hold the level's outputs.
 func (j *JobFolder) EachResult(level uint8, fn func(l *ResultLine, outputs []Blob)) error {
 	root, err := fsutil.OpenFolder(j.Dir)
@@ -163,26 +163,16 @@ func (j *JobFolder) EachResult(level uint8, fn func(l *ResultLine, outputs []Blo
 		return err
 	}
 	defer root.Close()
-	errata := map[uint64]ErratumLine{}
-	if j.Manifest.Errata != nil {
-		err = readErrata(root, j.Spec, level, func(e ErratumLine) error { errata[e.Index] = e; return nil })
-	}
 	all := outputsOf(j.Spec.Collect, j.Spec.Levels(), j.Manifest.onlyReduced())
 	held := slices.IndexFunc(all, func(o outputs) bool { return o.level == level })
-	return cmp.Or(err, readResults(root, resultsName(level), j.Spec.Count(level), func(l *ResultLine) error {
+	return readResults(root, resultsName(level), j.Spec.Count(level), func(l *ResultLine) error {
 		var blobs []Blob
 		for k := 0; k < len(l.Files) && held >= 0; k++ {
 			blobs = append(blobs, j.blobAt(all[held].next(l.Index, &l.Files[k]), task.Input{Size: l.Files[k].Size}))
 		}
-		if e, ok := errata[l.Index]; ok {
-			l, blobs = &ResultLine{Index: e.Index, Exit: e.Now.Exit, Output: e.Now.Output, Files: e.Files}, nil
-			for _, f := range e.Files {
-				blobs = append(blobs, j.blobAt(place{name: errataFolder(level, e.Index) + "/" + f.Name}, task.Input{Size: f.Size}))
-			}
-		}
 		fn(l, blobs)
 		return nil
-	}))
+	})
 }
 
 // Index returns the pages of a table's index that the directory holds. Their names are their digests.

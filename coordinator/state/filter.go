@@ -263,10 +263,16 @@ type Review struct {
 func (s *Trust) ReviewsDue(c *Review, now task.Millis) int {
 	x := &s.work.stages.At(c.Stage).Sampling
 	pages := (x.Undrawn + redrawnAtOnce - 1) / redrawnAtOnce
-	if c.Newcomers && x.Veteran != 0 {
+	if c.Newcomers && x.Veteran != 0 || s.needsSelfChecks(c) {
 		pages = max(pages, 1)
 	}
 	return max(int(pages), len(s.overdue(c, now, 1)))
+}
+
+// needsSelfChecks reports whether an examination has nobody left but the volunteers whose results it is about.
+func (s *Trust) needsSelfChecks(c *Review) bool {
+	j := s.work.jobOf(c.Stage)
+	return c.Single && j.Of != 0 && !j.Few
 }
 
 // overdue returns tasks whose referee has left, and with c.Single also those that lack only a confirmation, or that a
@@ -291,7 +297,7 @@ func (s *Trust) unopposed(stage task.StageID, i uint64) bool {
 	t := s.work.taskAt(stage, i)
 	first, votes := s.earliest(t)
 	_, agree := s.votesAt(t, first)
-	return votes > 0 && agree && s.work.quorum(stage, i) != 1 && !t.Ripe && !s.work.proved(stage) && s.work.jobOf(stage).Of == 0
+	return votes > 0 && agree && s.work.quorum(stage, i) != 1 && !t.Ripe && !s.work.proved(stage)
 }
 
 func (c *Review) apply(s *State) (_ Answer) {
@@ -304,6 +310,10 @@ func (c *Review) apply(s *State) (_ Answer) {
 func (s *Trust) review(c *Review) {
 	if c.Newcomers {
 		s.work.setVeteran(c.Stage, 0)
+	}
+	if s.needsSelfChecks(c) {
+		s.work.allowSelfChecks(c.Stage)
+		return
 	}
 	for _, i := range s.overdue(c, s.cluster.Now, redrawnAtOnce) {
 		if c.Single && s.unopposed(c.Stage, i) {

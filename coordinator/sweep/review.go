@@ -30,7 +30,7 @@ func (s *Sweeper) review(ctx context.Context) (bool, error) {
 			j, spec := st.Job(n)
 			l := level{Review: state.Review{Stage: st.CurrentStage(n)}}
 			spotChecked := spec.CheckOf(st.Stage(l.Stage).Level).Bound > 0
-			if j.Attempts > 0 && now-j.Moved >= desertedWait && (spotChecked || st.Work.Attended(l.Stage, now)) {
+			if (j.Attempts > 0 || j.Of != 0) && now-j.Moved >= desertedWait && (spotChecked || st.Work.Attended(l.Stage, now)) {
 				l.stall = st.Trust.Stalled(l.Stage)
 			}
 			if l.stall != nil && !spotChecked && !l.stall.Convicted {

@@ -28,7 +28,7 @@ func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case,
 				}
 				c := caseOf(v, n, scope)
 				j, _ := v.Job(n)
-				if stall := v.Trust.Stalled(stage); stall != nil && stall.Convicted && (j.Of != 0 || j.Wrong > 0 && littleToLose(v.Stage(stage))) {
+				if stall := v.Trust.Stalled(stage); stall != nil && stall.Convicted && (j.Of != 0 || j.Wrong > 0 && now-j.Moved >= atStake(j, v.Stage(stage))) {
 					stalls[len(cases)], c.Deserted = stall, now-max(j.Submitted, j.Moved)
 				}
 				cases = append(cases, c)
@@ -46,10 +46,13 @@ func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case,
 	return cases, nil
 }
 
-// littleToLose reports whether a level may be given up. Otherwise one convicted account could have a job stopped
-// whenever the honest volunteers pause.
-func littleToLose(st *state.Stage) bool {
-	return st.Sampling.Round > 0 || st.Level == 0 && st.Accepted <= validation.DisputeBudget(st.Count)
+// atStake estimates the time that went into the results that still stand. A job waits that long before it counts as
+// deserted, or one convicted account could have it stopped whenever the honest volunteers pause.
+func atStake(j *state.Job, st *state.Stage) task.Millis {
+	if st.Level > 0 {
+		return j.Moved - j.Submitted
+	}
+	return (j.Moved - j.Submitted) * task.Millis(100*st.Accepted/st.Count) / 100
 }
 
 // jobsIn returns the jobs in a scope that run or await errata, with their examinations. A standing referee leaves a job

@@ -52,7 +52,7 @@ echo "Two honest volunteers join: one with the fastest kernels, one with $KERNEL
 volunteer first ''
 volunteer second "$KERNELS"
 "$sheaf" job watch "$id" | tee "$folder/job.txt"
-grep -q 'of them wrong' "$folder/job.txt" || fail "The liar was not found."
+grep -q 'of them rejected' "$folder/job.txt" || fail "The liar was not found."
 "$sheaf" job table "$id" --lines --csv "$folder/table.csv"
 "$sheaf" job fetch "$id" --out "$folder/results" >/dev/null
 

@@ -149,7 +149,7 @@ func TestJobPageClaimsOnlyWhatASampleShows(t *testing.T) {
 		"The results are not sampled yet.": {State: protocol.SamplePending},
 		"rest on the volunteers' word":     {State: protocol.SampleUncertified},
 		"a referee found wrong results":    {State: protocol.SampleRefuted},
-		"The results are certified: 30 of 1,000 tasks were recomputed and match, so at most 94 results (9.4 %) are wrong": {
+		"The results are certified: 30 of 1,000 tasks were recomputed and match, so at most 94 (9.4 %) can be wrong": {
 			State: protocol.SampleCertified, Tasks: 1000, Sample: 30, WrongAtMost: 94,
 		},
 	} {

@@ -158,7 +158,7 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 		}
 	}
 	if refuted && len(f.Mismatches) == 0 {
-		f.SampleView, f.Why = *told, "Run this command on the machine that found them, or submit the job again"
+		f.SampleView, f.Why = *told, "A referee found them. Run this command on that machine, or submit the job again"
 	} else if f.State == protocol.SampleUncertified {
 		f.Why += ". To certify it, run sheaf job fetch with --sample N on a machine that can compute its tasks"
 	}
@@ -237,12 +237,15 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder)
 		f.Why = "some of its results are not final, so no root covers them. Fetch it again when it has finished"
 		return f, nil
 	}
+	if m.Errata != nil {
+		f.State, f.Why = protocol.SampleRefuted, "The results under its root stay wrong. The corrections are in the errata directory, and sheaf job table applies them"
+		return f, nil
+	}
 	if f.SpecChecked, err = r.checkFetchedSpec(ctx, m.Job, protocol.EncodeSpec(folder.Spec)); err != nil {
 		return f, err
 	}
 	r.Offer(folder.Index())
 	j := r.newJob(m.Job, folder.Spec, r.folderResults(folder))
-	j.corrected = m.Errata != nil
 	for level := range j.spec.Levels() {
 		x, err := (&sampler{job: j, level: level}).sampleIfAble(ctx, &budget{}, 0)
 		if err != nil {

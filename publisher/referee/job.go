@@ -242,27 +242,4 @@ func (j *job) equal(ctx context.Context, i uint64, a, b result) (bool, error) {
 	return j.examine(ctx, i, a, b)
 }
 
-// errUnstable means that nobody can be blamed for a different result.
-var errUnstable = errors.New("its program is not deterministic: repeated runs on this machine gave different results")
-
-// repeat computes a task again, and returns errUnstable unless the result is the same. A native program may depend on the
-// clock or on chance, so it gets several runs over more than a second.
-func (j *job) repeat(ctx context.Context, level uint8, i uint64, below map[uint64]result, first own) error {
-	runs, pause := 1, time.Duration(0)
-	if j.native(level) {
-		runs, pause = 5, 250*time.Millisecond
-	}
-	for range runs {
-		pace.Sleep(ctx, pause)
-		again, err := j.compute(ctx, level, i, below)
-		if err != nil {
-			return err
-		}
-		if same, err := j.equal(ctx, i, again.result(), first.result()); !same {
-			return cmp.Or(err, errUnstable)
-		}
-	}
-	return nil
-}
-
 func (j *job) native(level uint8) bool { return task.PlatformOf(j.spec.MeterOf(level)).Native() }

@@ -78,7 +78,7 @@ func (r Report) Err() error {
 	if k < 0 {
 		return nil
 	}
-	text := "a referee's sample contains wrong results"
+	text := "some of its results are known to be wrong"
 	if len(r[k].Mismatches) > 0 {
 		text = "in the sample, " + describe(r[k].Mismatches)
 	}
@@ -103,6 +103,9 @@ func (r Report) String() string {
 		}
 	}
 	text := fmt.Sprintf("job %s is %s", weakest.Job, weakest.SampleView)
+	if weakest.Errata {
+		text = "with its errata applied, " + text
+	}
 	if weakest.State != protocol.SampleCertified {
 		text = fmt.Sprintf("job %s is not certified: %s", weakest.Job, weakest.Why)
 	} else if weakest.Why != "" {

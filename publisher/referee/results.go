@@ -32,7 +32,7 @@ func (r result) output(file int) opener {
 	}
 }
 
-// results calls fn for a level's results in task order, with errata applied. Files may be missing unless it is set.
+// results calls fn for a level's results in task order. A cluster's have errata applied. Files may be missing unless it is set.
 type results func(ctx context.Context, level uint8, files bool, fn func(i uint64, r result)) error
 
 // errIncomplete means that some tasks have no result, perhaps because one was withdrawn while they were being read.

@@ -24,6 +24,7 @@ import (
 var (
 	errOutOfTime  = errors.New("the time for the default sample ran out")
 	errOtherClass = errors.New("a result differs on this machine, but it came from another kind of CPU, which may be the cause")
+	errUnstable   = errors.New("its program is not deterministic: repeated runs on this machine gave different results")
 	errTooSlow    = errors.New("a task exceeds its limits on this machine")
 )
 
@@ -258,5 +259,36 @@ func (s *sampler) mismatch(ctx context.Context, i uint64) (Mismatch, error) {
 		return m, fmt.Errorf("task %d: %w", i, err)
 	}
 	m.Ruling = cmp.Or(m.Ruling, protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work})
-	return m, s.repeat(ctx, s.level, i, s.below, got)
+	return m, s.repeat(ctx, i, s.below, got)
+}
+
+// repeat computes a task again, and returns errUnstable unless the result is the same. A native program may depend on
+// chance, so it runs for a few seconds. It may also depend on the date, so the first task ever drawn is repeated too.
+func (s *sampler) repeat(ctx context.Context, i uint64, below map[uint64]result, first own) error {
+	err := s.reproduce(ctx, i, below, first)
+	if !s.native(s.level) {
+		return err
+	}
+	for runs, began := 1, time.Now(); err == nil && (runs < 5 || time.Since(began) < 3*time.Second); runs++ {
+		err = s.reproduce(ctx, i, below, first)
+	}
+	if err != nil || s.level > 0 || s.spec.Prove != nil {
+		return err
+	}
+	i = s.draw(0)[0]
+	if first, err = s.own(ctx, i); err != nil {
+		return err
+	}
+	return s.reproduce(ctx, i, nil, first)
+}
+
+func (s *sampler) reproduce(ctx context.Context, i uint64, below map[uint64]result, first own) error {
+	again, err := s.compute(ctx, s.level, i, below)
+	if err != nil {
+		return err
+	}
+	if same, err := s.equal(ctx, i, again.result(), first.result()); !same {
+		return cmp.Or(err, errUnstable)
+	}
+	return nil
 }

@@ -25,9 +25,8 @@ const (
 	stay = 45 * time.Second
 	// grace is the same for one that leaves. Other referees of the scope renew their attendance within that time.
 	grace = 5 * time.Second
-	// desertedFor is the least time for which a job waits for new volunteers once all of them have been convicted. An
-	// older job waits for as long as it had been running.
-	desertedFor = 20 * time.Second
+	// desertedFor is the least time for which a job waits for new volunteers once all of them have been convicted.
+	desertedFor task.Millis = 20_000
 )
 
 // Serve is the referee of a scope until ctx ends. It returns earlier if the cluster refuses it, or if the scope is one job
@@ -164,8 +163,8 @@ func (h *hearing) run(ctx context.Context, r *Referee, first protocol.Case) erro
 			err = h.certify(ctx, c, ahead)
 			ahead.end()
 			ahead = nil
-		case c.Sampled && c.Deserted > 0 && !h.scope.Job.IsZero(): // otherwise nobody is waiting
-			err = h.abandon(ctx, c)
+		case c.Sampled && c.Deserted >= desertedFor && !h.scope.Job.IsZero(): // otherwise nobody is waiting
+			err = h.abandon(ctx)
 		}
 		failures++
 		if err == nil || errors.Is(err, errIncomplete) || protocol.HasCode(err, protocol.CodeConflict) { // the results have changed
@@ -219,7 +218,7 @@ func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
 		}
 		got, err := h.compute(ctx, h.level, i, below)
 		if err == nil && got.Exit != task.ExitFailed {
-			if errs[k] = h.repeat(ctx, h.level, i, below, got); errs[k] == nil {
+			if errs[k] = h.repeat(ctx, i, below, got); errs[k] == nil {
 				rulings[k] = protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work}
 			}
 		}
@@ -273,12 +272,8 @@ func (s *sampler) timedSample(ctx context.Context, b *budget, age time.Duration,
 	return s.sample(ctx, timed)
 }
 
-// abandon stops a job for which only convicted volunteers are left, once it has waited long enough.
-func (h *hearing) abandon(ctx context.Context, c protocol.Case) error {
-	waited := time.Duration(c.Deserted) * time.Millisecond
-	if waited < max(desertedFor, h.age(h.view)-waited) {
-		return nil
-	}
+// abandon stops a job for which only convicted volunteers are left.
+func (h *hearing) abandon(ctx context.Context) error {
 	err := h.edit(h.level, true, func(x *levelRecord) {
 		x.Why = "Every volunteer who could finish it has been caught returning wrong results, so it was stopped. Submit it again when other volunteers have joined"
 	})

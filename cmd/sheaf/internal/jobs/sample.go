@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 	"time"
@@ -52,15 +53,18 @@ func sampleProgress(a *app) func(done, all uint64) {
 
 // recomputeFlags make sheaf verify recompute a sample.
 type recomputeFlags struct {
-	Sample uint64  `help:"Also recompute this many random tasks on this machine, and any reduction, to check that the results are right." placeholder:"N"`
-	Bound  float64 `help:"Like --sample, with as many tasks as it takes to show that at most this fraction of the results is wrong, such as 0.01." placeholder:"RATE"`
-	From   string  `help:"The job file or script, if the cluster no longer has the programs and inputs." placeholder:"FILE"`
+	Sample *uint64  `help:"Also recompute this many random tasks on this machine, and any reduction, to check that the results are right." placeholder:"N"`
+	Bound  *float64 `help:"Like --sample, with as many tasks as it takes to show that at most this fraction of the results is wrong, such as 0.01." placeholder:"RATE"`
+	From   string   `help:"The job file or script, if the cluster no longer has the programs and inputs." placeholder:"FILE"`
 	cli.ServerFlags
 }
 
 func (f *recomputeFlags) check() error {
-	if bound := f.Bound * task.BoundScale; f.Bound != 0 && !(bound >= 1 && bound < task.BoundScale) {
-		return terminal.Usagef("--bound %v: expected a fraction between 0 and 1, such as 0.01", f.Bound)
+	if f.Bound != nil && !(*f.Bound*task.BoundScale >= 1 && *f.Bound < 1) {
+		return terminal.Usagef("--bound %v: expected a fraction from 1e-9 to below 1, such as 0.01; to recompute every task, give their number with --sample", *f.Bound)
+	}
+	if f.Sample != nil && *f.Sample == 0 {
+		return terminal.Usagef("--sample 0 would recompute nothing; give a number of tasks, such as 300")
 	}
 	if f.From != "" && !f.wanted() {
 		return terminal.Usagef("--from supplies the files for a sample; add --sample N or --bound RATE")
@@ -68,11 +72,12 @@ func (f *recomputeFlags) check() error {
 	return nil
 }
 
-func (f *recomputeFlags) wanted() bool { return f.Sample > 0 || f.Bound > 0 }
+func (f *recomputeFlags) wanted() bool { return f.Sample != nil || f.Bound != nil }
 
 // recompute samples the results in a directory, which came from a cluster unless its ID is zero.
 func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string) (referee.Report, error) {
-	r := referee.New(f.cluster(a, cluster), referee.Config{Sample: f.Sample, Bound: uint32(f.Bound*task.BoundScale + 0.5), Progress: sampleProgress(a)})
+	sample, bound := *cmp.Or(f.Sample, new(uint64)), *cmp.Or(f.Bound, new(float64))
+	r := referee.New(f.cluster(a, cluster), referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Progress: sampleProgress(a)})
 	if f.From != "" {
 		file, err := (&jobFlags{File: f.From}).load(a)
 		if err != nil {
