@@ -52,7 +52,7 @@ func TestSampleSizes(t *testing.T) {
 		t.Errorf("no sample allows %d wrong results, and a full one %d", none, all)
 	}
 	for round := range validation.LastRound {
-		if round.Grown(1000, 20) >= (round + 1).Grown(1000, 20) {
+		if round.Grown(1000, 20) >= (round+1).Grown(1000, 20) {
 			t.Errorf("the sample does not grow after round %d", round)
 		}
 	}
