@@ -114,6 +114,11 @@ func (r Round) CheckRate(streak uint8) Rate {
 	return Always / 20
 }
 
+// SparesPartners reports whether a result stands alone if the account that confirmed it is convicted. In the first round
+// that checks everything, the likely cause is faulty machines, and computing their tasks a third time would be a waste.
+// If the cause is collusion, the next sample fails, and those results are checked again.
+func (r Round) SparesPartners() bool { return r == 2 }
+
 // Standing is what a host may do at a job.
 type Standing uint8
 

@@ -94,6 +94,9 @@ func (s *Trust) convictAccount(stage task.StageID, i uint64, host task.HostID, r
 	for _, slot := range s.work.resultsOf(c.Account) {
 		a := s.work.attempts.At(slot)
 		if affected(a) && s.inForce(slot, a) && s.work.mayReopen(a.task()) && !s.confirms(slot, s.work.ruling(a.task())) {
+			if s.work.quorum(a.task()) == 2 && a.State == AttemptValid && s.work.stages.At(a.Stage).Sampling.Round.SparesPartners() {
+				s.work.setQuorum(a.Stage, uint64(a.Index), 1)
+			}
 			s.work.revive(a.task())
 			s.work.void(slot)
 			s.rejudge(a.task())
