@@ -1,6 +1,7 @@
 package state_test
 
 import (
+	"math"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -13,6 +14,7 @@ import (
 func (w *world) copiesNothing(read map[place]int) {
 	own, _ := w.s.AccountByKey(publisher)
 	for _, n := range w.s.ActiveJobs() {
+		j, _ := w.s.Job(n)
 		stage := w.s.CurrentStage(n)
 		shown := w.s.Work.Provisional(stage, 0, w.s.Stage(stage).Cursor, &w.room)
 		for i := range w.s.Stage(stage).Cursor {
@@ -27,8 +29,8 @@ func (w *world) copiesNothing(read map[place]int) {
 			}
 			if t := shown.Task(i); t != nil && t.Fail == 0 {
 				read[place{stage, i}] = results
-			} else if j, _ := w.s.Job(n); j.Sampled() { // its machines may be the only honest ones left to replace a withdrawn result
-				delete(read, place{stage, i})
+			} else if _, was := read[place{stage, i}]; was && j.Sampled() {
+				read[place{stage, i}] = math.MaxInt // its machines may be the only honest ones left to replace a withdrawn result
 			}
 		}
 	}

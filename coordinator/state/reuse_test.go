@@ -113,12 +113,17 @@ func (w *world) finishSource() {
 // The random worlds once more, where all jobs reuse results, and the publisher reads all it can and volunteers.
 func TestReuseAndProvisionalResultsUnderChaos(t *testing.T) {
 	slow.Test(t)
+	reuseUnderChaos(t, 3)
+	reuseUnderChaos(t, state.Newest)
+}
+
+func reuseUnderChaos(t *testing.T, version uint16) {
 	plain, bound := newChaos(t, 7), newCrew(t, 1)
 	own := &member{key: task.Key{251}}
 	bound.enrol(own, publisher, "")
 	bound.hosts = append(bound.hosts, own)
 	for w, step := range map[*world]func(){plain.world: plain.step, bound.world: bound.step} {
-		w.raise()
+		w.raiseTo(version)
 		w.reuse = true
 		w.finishSource()
 		rnd, reused, read := rand.New(rand.NewPCG(1, 1)), uint64(0), map[place]int{}
