@@ -11,11 +11,11 @@ import (
 // These are the messages of referees, which cluster version 4 introduced. A job's referees are its publisher and the
 // keys that the operator has named. docs/trust/results.md explains the rules.
 
-// Limits on what referees send.
-const (
-	MaxStay    task.Millis = 60_000 // of one Attend
-	MaxRulings             = 256    // in one Rule, and disputes in one Case
-)
+// MaxStay is the longest time that one Attend can cover.
+const MaxStay task.Millis = 60_000
+
+// MaxRulings bounds the rulings in one Rule, and the disputes in one Case.
+const MaxRulings = 256
 
 // Scope selects the jobs that a referee looks after. The zero value means all the cluster's WebAssembly jobs.
 type Scope struct {

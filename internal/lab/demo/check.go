@@ -170,7 +170,7 @@ func (d *demo) report() {
 	}
 	d.Say("")
 	d.Say("  attempts made               %d", r.Attempts)
-	d.Say("  wrong results returned      %d, accepted %d (every task was recomputed locally)", r.WrongReturned, r.WrongAccepted)
+	d.Say("  wrong results caught        %d, accepted %d (every task was recomputed locally)", r.WrongReturned, r.WrongAccepted)
 	d.Say("  the publisher's sample      %s", r.Sample)
 	d.Say("  liars caught                %s", strings.Join(r.LiarsCaught, ", "))
 	d.Say("  volunteer lost              %s", r.VolunteerLost)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -74,7 +75,7 @@ func (f *Cluster) Audit(job protocol.JobView) (lost, twice []string, err error) 
 				continue
 			}
 			a, ok := have[place{t.Level, t.Attempt}]
-			if !ok || a.Output != t.Output || a.State != "valid" && a.State != "wrong" && a.State != "reported" {
+			if !ok || a.Output != t.Output || !slices.Contains([]string{"valid", "wrong", "reported", "void"}, a.State) {
 				lost = append(lost, fmt.Sprintf("the result of task %d, level %d, by %s was accepted but is missing", t.Index, t.Level, p.Name))
 			}
 		}
