@@ -216,7 +216,7 @@ func (s *Work) revive(stage task.StageID, i uint64) {
 type Stall struct {
 	Takers    []task.HostID // online hosts that could take its first task
 	Many      bool          // there are more of them
-	Convicted bool          // an online host is excluded by a conviction
+	Convicted task.Millis   // the latest conviction that excludes an online host, or 0
 }
 
 // Stalled describes a running stage if it is stalled, and otherwise returns nil.
@@ -228,9 +228,9 @@ func (s *Trust) Stalled(stage task.StageID) *Stall {
 	}
 	stall := &Stall{}
 	for id, h := range s.sampleOnline {
-		switch {
-		case s.ConvictedAt(stage, id) != nil:
-			stall.Convicted = true
+		switch c := s.ConvictedAt(stage, id); {
+		case c != nil:
+			stall.Convicted = max(stall.Convicted, c.Finding.At)
 		case h.Closed, waits && (s.work.Taken(stage, i, id, s.cluster.Voter(h.Account, h.Facts.Machine)) || !s.work.mayCompute(stage, i, id)):
 		case len(stall.Takers) == someTakers:
 			stall.Many = true

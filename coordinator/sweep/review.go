@@ -33,7 +33,7 @@ func (s *Sweeper) review(ctx context.Context) (bool, error) {
 			if (j.Attempts > 0 || j.Of != 0) && now-j.Moved >= desertedWait && (spotChecked || st.Work.Attended(l.Stage, now)) {
 				l.stall = st.Trust.Stalled(l.Stage)
 			}
-			if l.stall != nil && !spotChecked && !l.stall.Convicted {
+			if l.stall != nil && !spotChecked && l.stall.Convicted == 0 {
 				l.stall = nil
 			}
 			l.Newcomers = l.stall != nil

@@ -10,6 +10,10 @@ import (
 // maxCases bounds a docket. Levels that wait for a referee come first.
 const maxCases = 256
 
+// recently is how long before a job a conviction still counts as the reason why the job has no volunteers. Otherwise the
+// job waits for some, as in an empty cluster.
+const recently task.Millis = 10 * 60_000
+
 // Docket returns the levels that a referee should look after.
 func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case, error) {
 	cases, now := []protocol.Case{}, s.Node.Now()
@@ -28,7 +32,7 @@ func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case,
 				}
 				c := caseOf(v, n, scope)
 				j, _ := v.Job(n)
-				if stall := v.Trust.Stalled(stage); stall != nil && stall.Convicted && (j.Of != 0 || j.Wrong > 0 && now-j.Moved >= atStake(j, v.Stage(stage))) {
+				if stall := v.Trust.Stalled(stage); stall != nil && stall.Convicted > j.Submitted-recently && now-j.Moved >= atStake(j, v.Stage(stage)) {
 					stalls[len(cases)], c.Deserted = stall, now-max(j.Submitted, j.Moved)
 				}
 				cases = append(cases, c)

@@ -74,7 +74,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	switch stall := v.Trust.Stalled(id); {
 	case owner && v.Work.Complete(id) && v.Work.Held(id, (st.Count-1)/state.ChunkTasks, v.Cluster().Now):
 		return "Every task has a result. The results become final once a referee has recomputed a sample of them.", ""
-	case stall != nil && stall.Convicted && len(stall.Takers) == 0:
+	case stall != nil && stall.Convicted > 0 && len(stall.Takers) == 0:
 		return "The online volunteers who could take the remaining tasks have been caught returning wrong results, and are excluded.", join
 	case v.StageReleased(id):
 		return "The next level of the reduction is being prepared.", ""
