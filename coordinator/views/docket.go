@@ -33,7 +33,7 @@ func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case,
 				c := caseOf(v, n, scope)
 				j, _ := v.Job(n)
 				if stall := v.Trust.Stalled(stage); stall != nil && stall.Convicted > j.Submitted-recently && now-j.Moved >= atStake(j, v.Stage(stage)) {
-					stalls[len(cases)], c.Deserted = stall, now-max(j.Submitted, j.Moved)
+					stalls[len(cases)], c.Deserted = stall, now-max(j.Submitted, j.Moved, stall.Convicted)
 				}
 				cases = append(cases, c)
 			}

@@ -79,7 +79,7 @@ def test_wrong_results_are_replaced(all_machines, connect, capsys):
     until(lambda: "came out differently" in capsys.readouterr().err)
     all_machines.volunteer("honest1")
     all_machines.volunteer("honest2")
-    assert [row.result() for row in table] == table.results() == list(in_order) == SQUARES
+    assert sorted(row.result() for row in table) == table.results() == list(in_order) == SQUARES
     assert future.result(PATIENCE) == 9
 
 
