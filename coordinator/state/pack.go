@@ -33,8 +33,8 @@ func unpackTask(u *unpacker, t *Task) {
 	t.Last, t.Accepted = u.uint32(), u.uint32()
 	t.State, t.Fail = TaskState(u.octet(byte(TaskGone))), FailReason(u.octet(byte(FailProof)))
 	t.Want, t.Open, t.Reported, t.Tries = u.octet(math.MaxUint8), u.octet(math.MaxUint8), u.octet(math.MaxUint8), u.octet(math.MaxUint8)
-	f := u.octet(3)
-	t.Ripe, t.Disputed = f&1 != 0, f&2 != 0
+	ripe := u.octet(3)
+	t.Ripe, t.Disputed = ripe&1 != 0, ripe&2 != 0
 }
 
 // hasResult reports whether an attempt in this state has an exit, work and an output; in every other they are zero.

@@ -64,6 +64,8 @@ type job struct {
 	id     task.JobID
 	view   protocol.JobView // once it is done
 	stored int64            // bytes of its inputs and results, roughly
+	// simulated is set if hosts make up the results without running the program, so that no sample could match.
+	simulated bool
 	// audit compares what hosts were told with the cluster's records.
 	audit func(ctx context.Context) error
 	// compare checks the fetched results against what the tasks must produce.
@@ -169,7 +171,11 @@ func (s *soak) check(ctx context.Context, j *job) error {
 		return fmt.Errorf("auditing job %s: %w", j.id, err)
 	}
 	dir := filepath.Join(s.Dir, j.project+"-results")
-	if _, err := s.askUntilDone(ctx, publisherKey, "job", "fetch", j.id.String(), "--out", dir); err != nil {
+	fetch := []string{"job", "fetch", j.id.String(), "--out", dir}
+	if j.simulated {
+		fetch = append(fetch, "--sample", "off")
+	}
+	if _, err := s.askUntilDone(ctx, publisherKey, fetch...); err != nil {
 		return err
 	}
 	if err := j.compare(ctx, dir); err != nil {

@@ -93,6 +93,7 @@ func (s *soak) startBurst() {
 
 // submitSimulation submits a job whose outputs must be those of loadgen.AppendAnswer.
 func (s *soak) submitSimulation(ctx context.Context, j *job, sim *simulation) error {
+	j.simulated = true
 	err := s.submit(ctx, j, fmt.Sprintf(`split: {range: {to: %d, step: 1}}
 check: {replicate: %d, max_attempts: 50}
 limits: {work: 1G, memory: 4MiB, output: 4MiB, wall: 10m, deadline: 1d}
