@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
@@ -22,6 +23,9 @@ type Conviction struct {
 	Finding   Finding        `msgpack:"f,omitempty" since:"4"`
 	// Blameless is set if the host and the referee have different architectures, so that an engine may be at fault.
 	Blameless bool `msgpack:"b,omitempty" since:"4"`
+	// Only limits the conviction to the jobs of one native program. Such a program can read the clock, so no number of
+	// repeats proves that it is deterministic.
+	Only task.VersionID `msgpack:"o,omitempty" since:"4"`
 }
 
 // convictions is the component of Trust that records them.
@@ -32,16 +36,21 @@ type convictions struct {
 	latest map[convictionKey]uint32
 }
 
-type convictionKey struct{ publisher, account task.AccountID }
+type convictionKey struct {
+	publisher, account task.AccountID
+	only               task.VersionID
+}
+
+func (c *Conviction) key() convictionKey { return convictionKey{c.Publisher, c.Account, c.Only} }
 
 func (s *convictions) index(place uint32) {
 	c := s.table.At(place)
-	s.latest[convictionKey{c.Publisher, c.Account}], s.latest[convictionKey{0, c.Account}] = place, place
+	s.latest[c.key()], s.latest[convictionKey{account: c.Account}] = place, place
 }
 
 // since returns an account's conviction if it was in force at some time from the given one on, and otherwise nil.
-func (s *convictions) since(publisher, account task.AccountID, from task.Millis) *Conviction {
-	if place, ok := s.latest[convictionKey{publisher, account}]; ok && from < s.table.At(place).Finding.At+convictionLasts {
+func (s *convictions) since(key convictionKey, from task.Millis) *Conviction {
+	if place, ok := s.latest[key]; ok && from < s.table.At(place).Finding.At+convictionLasts {
 		return s.table.At(place)
 	}
 	return nil
@@ -53,12 +62,20 @@ func (s *convictions) ConvictedAt(stage task.StageID, host task.HostID) *Convict
 	if !j.Sampled() || h.Referee != 0 {
 		return nil
 	}
-	return s.since(j.Account, h.Account, j.Submitted)
+	return cmp.Or(
+		s.since(convictionKey{j.Account, h.Account, 0}, j.Submitted),
+		s.since(convictionKey{j.Account, h.Account, s.programOf(stage)}, j.Submitted),
+	)
+}
+
+// programOf returns the main program of the job that a stage belongs to, or that it examines.
+func (s *convictions) programOf(stage task.StageID) task.VersionID {
+	return s.work.owner(s.work.stages.At(stage).Job).Map
 }
 
 // Convicted returns the latest conviction that excludes a host from some publisher's new jobs, or nil.
 func (s *convictions) Convicted(host task.HostID) *Conviction {
-	return s.since(0, s.registry.hosts.At(host).Account, s.cluster.Now)
+	return s.since(convictionKey{account: s.registry.hosts.At(host).Account}, s.cluster.Now)
 }
 
 func (s *convictions) record(c Conviction) { s.index(s.table.Append(c)) }
@@ -73,7 +90,10 @@ func (s *Trust) convictAccount(stage task.StageID, i uint64, host task.HostID, r
 		Publisher: j.Account, Account: h.Account, Version: s.work.versionOf(stage), Blameless: h.Facts.Arch != r.Arch && !r.Rejects,
 		Finding: Finding{Job: j.ID, Level: s.work.stages.At(stage).Level, Index: i, Returned: returned, Accepted: r.vote().Output, At: s.cluster.Now},
 	}
-	if h.Referee != 0 || s.since(c.Publisher, c.Account, s.cluster.Now) != nil {
+	if s.work.platformOf(stage).Native() {
+		c.Only = s.programOf(stage)
+	}
+	if h.Referee != 0 || s.since(c.key(), s.cluster.Now) != nil {
 		return
 	}
 	if !c.Blameless {

@@ -190,6 +190,18 @@ func TestALyingPublisherHarmsOnlyItsOwnJobs(t *testing.T) {
 	}
 }
 
+func TestANativeProgramConvictsOnlyForItself(t *testing.T) {
+	w := newPinnedWorld(t, pinnedSpec(1, 2))
+	w.vote("Ix Ix")
+	job, _ := w.s.Job(w.s.JobOf(w.stage))
+	w.must(&state.Rule{Request: w.request(publisher), Rule: protocol.Rule{Job: job.ID, Arch: "amd64", CPU: cpus['I'], Rulings: []protocol.Ruling{ruling(0, 'y')}}})
+	same := sampledJob{world: w.world, stage: w.s.CurrentStage(w.submit(pinnedSpec(1, 2)))}
+	other := w.sampledJob("science", publisher, 1)
+	if !same.convicted(10) || other.convicted(10) {
+		t.Errorf("excluded from the same program: %t; from another: %t", same.convicted(10), other.convicted(10))
+	}
+}
+
 func TestOnlyNamedKeysRefereeForTheCluster(t *testing.T) {
 	j, referee := newSampledJob(t, 1), key(203)
 	attend := func() *protocol.Error {
