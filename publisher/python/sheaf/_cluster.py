@@ -49,8 +49,8 @@ def connect(
     `account` is your key file. It defaults to the `sheaf` command's key, which is created if necessary.
     `timeout` is how many seconds to wait for the cluster. For other keywords, see `Cluster.options`.
 
-    `sample` is how many of each job's tasks this machine recomputes before it returns any result (by default,
-    $SHEAF_SAMPLE or 3 %). With "off", results arrive one by one, on the volunteers' word.
+    `sample` is how many of each job's tasks this machine recomputes to certify the results (by default,
+    $SHEAF_SAMPLE or 3 %). With "off", results arrive at once, on the volunteers' word.
     """
     server = server or os.environ.get("SHEAF_SERVER")
     if not server:

@@ -97,7 +97,9 @@ class Batches:
     def _deliver(self, job: Job, futures: list[Future[Any]]) -> None:
         lost: Exception = concurrent.futures.CancelledError("the job was cancelled")
         try:
-            for row in self._start(job):
+            table = self._start(job)
+            table._await_sample()  # a future cannot take its result back
+            for row in table:
                 if row.ok:
                     futures[row.index].set_result(row.result())
                 else:

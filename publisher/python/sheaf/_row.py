@@ -101,6 +101,9 @@ class Row(Mapping[str, Any]):
     def _is_confirmed_by(self, line: Mapping[str, Any]) -> bool:
         return (self.state, line["state"], self._printed) == ("accepted", "final", hash(line.get("stdout", "")))
 
+    def _has_result_of(self, other: Row) -> bool:
+        return (self.exit, self._printed) == (other.exit, other._printed)
+
     def _repeats(self, name: str) -> bool:
         """Reports whether a column of the result only repeats the parameter of that name."""
         if name not in self.parameters:

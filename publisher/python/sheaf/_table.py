@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import html
 import os
+import time
 from collections.abc import Iterator, Sequence
 from importlib import import_module
 from pathlib import Path
@@ -20,6 +21,7 @@ from ._row import Row, printable, report_losses
 
 SHOWN = 10  # rows, where a table is printed
 MAX_RETRIES = 8  # of lost calls; three are enough to give each call a task of its own
+HOLD = 30.0  # seconds for which a loop over a running job leaves each row to the sample
 
 
 class Table(Followed):
@@ -46,6 +48,7 @@ class Table(Followed):
         self._renamed: set[str] = set()  # the results whose new title has been reported
         self._rows: dict[int, Row] = {}
         self._arrived: list[int] = []
+        self._held_until: dict[int, float] = {}
         self._counts: collections.Counter[str] = collections.Counter()
         super().__init__(id, name, [*command, "--follow", "--stdout"], server, job, quiet)
 
@@ -104,6 +107,8 @@ class Table(Followed):
                 self._counts[before.state] -= 1
             if before is None or before.state == "waiting":  # an accepted result can be taken back
                 self._arrived.append(row.index)
+                if self._provisional:
+                    self._held_until[row.index] = time.monotonic() + HOLD
             self._counts[row.state] += 1
             self._rows[row.index] = row
             self._tasks = max(self._tasks, row.index + 1)
@@ -121,23 +126,36 @@ class Table(Followed):
             text += " or for earlier jobs" if self._job and self._job.after else ""
         return text, done, self._tasks
 
-    def _await_sample(self, deadline: float | None = None) -> None:
-        """Until the job has ended, its sample may replace any row, even one that is final or has failed."""
-        if self._provisional:
-            self._wait_for(lambda: False, deadline)
-            self._provisional = False
+    def _await_sample(self, early: Sequence[Row] = (), deadline: float | None = None) -> None:
+        """Waits until no sample can replace a row. Raises if one has replaced some of the `early` rows."""
+        if not self._provisional:
+            return
+        self._wait_for(lambda: False, deadline)
+        if wrong := sum(not row._has_result_of(self._rows[row.index]) for row in early):
+            text = f"{wrong:,} of the rows that this loop got while job {self.id} was running have been withdrawn"
+            raise Error(f"{text}. Read the job's results again to get the checked ones", code="check_failed")
+
+    def _is_held(self, index: int) -> bool:
+        """Reports whether a row must wait for the sample, or until it has stood for HOLD seconds."""
+        if not self._provisional:
+            return False
+        return self._error is not None or not self._ended and time.monotonic() < self._held_until[index]
 
     def _at(self, index: int, deadline: float | None = None) -> Row:
-        self._await_sample(deadline)
-        row = self._rows.get(index)
-        if row is not None and row.state != "waiting":
-            return row
-        self._wait_for(lambda: index in self._rows and self._rows[index].state != "waiting", deadline)
+        def ready() -> bool:
+            return index in self._rows and self._rows[index].state != "waiting" and not self._is_held(index)
+
+        if not ready():
+            self._wait_for(ready, deadline)
         return self._rows[index] if index in self._rows else self._row({"index": index, "state": "waiting"})
 
     def _in_order(self, deadline: float | None = None) -> Iterator[Any]:
+        given: list[Row] = []
         for index in range(len(self)):
-            yield self._at(index, deadline).result()
+            if index == len(self) - 1:  # not after the last result, since zip() may never ask for more
+                self._await_sample(given, deadline)
+            given.append(self._at(index, deadline))
+            yield given[-1].result()
         if self._progress:
             self._progress.end(*self._standing())
 
@@ -145,23 +163,23 @@ class Table(Followed):
         return self._tasks
 
     def __iter__(self) -> Iterator[Row]:
-        """Yields each row once, after the job's sample. Without a sample, it yields rows as they arrive."""
-        self._await_sample()
-        seen: set[int] = set()
+        """Yields each row once. Rows of a long job come before its sample, and the loop raises if any were wrong."""
+        given: dict[int, Row] = {}
         read = 0
 
         def more() -> bool:
-            return read < len(self._arrived)
+            return read < len(self._arrived) and not self._is_held(self._arrived[read])
 
         while True:
             self._wait_for(more)
-            if not more():
-                return
+            if read == len(self._arrived):
+                break
             row = self._rows[self._arrived[read]]
             read += 1
-            if row.state != "waiting" and row.index not in seen:
-                seen.add(row.index)
+            if row.state != "waiting" and row.index not in given:
+                given[row.index] = row
                 yield row
+        self._await_sample(list(given.values()))
 
     @overload
     def __getitem__(self, key: int) -> Row: ...
@@ -171,6 +189,7 @@ class Table(Followed):
         """Returns a row by task index, or a column by name."""
         if isinstance(key, str):
             return self._columns(self._exported(True))[key]
+        self._await_sample()
         return self._at(range(len(self) or len(self.wait()))[key])  # a job that waits for others has no tasks yet
 
     def rows(self, *, wait: bool = True) -> list[Row]:

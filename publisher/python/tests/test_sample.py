@@ -72,7 +72,8 @@ def test_everybody_lies(connect):
     assert table.state == run.state == "stopped"
 
 
-def test_wrong_results_are_replaced(all_machines, connect, capsys):
+def test_wrong_results_are_replaced(all_machines, connect, capsys, monkeypatch):
+    monkeypatch.setattr(sheaf._table, "HOLD", PATIENCE)
     cluster = connect()
     table, in_order = cluster.map(square, n=range(4)), cluster.map(square, range(4))
     future = cluster.submit(square, 3)
@@ -99,6 +100,25 @@ def test_the_sample_is_reported_once(all_machines, connect, capsys):
     run = cluster.rounds(lambda state, n: state + n, lambda state, results: sum(results), start=1, rounds=2, n=[1, 2])
     assert [round.result() for round in run] == [5, 13]
     assert capsys.readouterr().err.count(SAMPLE_LINE) == 1
+
+
+def test_a_loop_need_not_wait_for_the_end(connect, monkeypatch):
+    def endless_unless_first(n):
+        while n:
+            pass
+        return "found"
+
+    monkeypatch.setattr(sheaf._table, "HOLD", 0.1)
+    table = connect(limits={"work": "100T"}).map(endless_unless_first, n=range(2), chunksize=1)
+    rows = iter(table)
+    assert next(rows).result() == "found"
+    assert table.state == "running"
+
+    table.cancel()
+    table._read({"index": 0, "state": "waiting"})  # what a conviction does
+    with pytest.raises(sheaf.Error, match="1 of the rows") as caught:
+        next(rows)
+    assert caught.value.code == "check_failed"
 
 
 def test_a_bad_size_is_refused(connect):
