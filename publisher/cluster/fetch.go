@@ -57,18 +57,18 @@ func (c *Client) Download(ctx context.Context, j protocol.JobView, dir string, o
 	if report == nil && refuted != nil {
 		return nil, refuted
 	}
-	f, err := c.download(ctx, j, dir, options, jobDone)
+	from := c.Source()
+	if c.Owns(j) {
+		from = sampledSource{ownSource{source{c}}, report}
+	}
+	f, err := c.download(ctx, from, j, dir, options, jobDone)
 	if err != nil {
 		return nil, err
 	}
-	return f, cmp.Or(refuted, certifyFetched(report, f))
+	return f, cmp.Or(refuted, refuseErrata(report))
 }
 
-func (c *Client) download(ctx context.Context, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
-	var from publisher.Source = source{c}
-	if c.Owns(j) {
-		from = ownSource{source{c}}
-	}
+func (c *Client) download(ctx context.Context, from publisher.Source, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
 	if j.Chain == nil {
 		f, err := publisher.Fetch(ctx, from, j.Job, dir, options)
 		if err != nil {

@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -77,7 +79,6 @@ func (c *Client) certify(ctx context.Context, jobs ...protocol.JobView) (referee
 		if len(report) > 0 && report.Err() == nil {
 			c.logf("%s", report)
 		}
-		return report, report.Err()
 	}
 	return last.report, last.report.Err()
 }
@@ -95,30 +96,55 @@ func outcomes(jobs []protocol.JobView) (text string) {
 	return text
 }
 
-// certifySweep is certify for all jobs that a table shows. It reports whether that has brought new errata.
-func (c *Client) certifySweep(ctx context.Context, id task.JobID) (corrected bool, err error) {
+// certifySweep is certify for all jobs that a table shows.
+func (c *Client) certifySweep(ctx context.Context, id task.JobID) (referee.Report, error) {
 	if c.referee() == nil {
-		return false, nil
+		return nil, nil
 	}
 	jobs, err := c.jobsOfSweep(ctx, id)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	report, err := c.certify(ctx, jobs...)
-	return slices.ContainsFunc(report, func(f referee.Finding) bool { return f.NewErrata }), err
+	return c.certify(ctx, jobs...)
 }
 
-// certifyFetched compares fetched results with their sample. Errata do not change the fetched files, so wrong
-// final results are an error even if they have been corrected.
-func certifyFetched(report referee.Report, f *publisher.FetchedChain) error {
-	for _, found := range report {
-		m := f.Manifest
-		switch {
-		case found.Errata:
+// confirm checks that the table shows the results that were sampled.
+func (t JobTable) confirm(report referee.Report) (err error) {
+	for _, j := range t.read {
+		err = cmp.Or(err, report.Confirm(j.view.Job, func(f referee.Finding) bool {
+			var tree task.Tree
+			for _, r := range j.held {
+				tree.Add(task.Leaf(tree.Size(), r.Exit, r.Output))
+			}
+			return tree.Root() == f.Root && reflect.DeepEqual(j.spec, f.Spec)
+		}))
+	}
+	return err
+}
+
+// sampledSource makes sure that a fetch gets the jobs that were sampled. The fetch checks the results against the roots.
+type sampledSource struct {
+	ownSource
+	report referee.Report
+}
+
+func (s sampledSource) Job(ctx context.Context, id task.JobID) (protocol.JobView, error) {
+	v, err := s.ownSource.Job(ctx, id)
+	return v, cmp.Or(err, s.report.Confirm(id, func(f referee.Finding) bool { return f.Roots == referee.Roots(v) }))
+}
+
+func (s sampledSource) Spec(ctx context.Context, id task.JobID) ([]byte, error) {
+	encoded, err := s.ownSource.Spec(ctx, id)
+	spec, _ := protocol.DecodeSpec(encoded) // the fetch reports any error
+	return encoded, cmp.Or(err, s.report.Confirm(id, func(f referee.Finding) bool { return reflect.DeepEqual(spec, f.Spec) }))
+}
+
+// refuseErrata returns an error if a job has errata, since they do not change the fetched files.
+func refuseErrata(report referee.Report) error {
+	for _, f := range report {
+		if f.Errata {
 			return fmt.Errorf("the fetched files of job %s are %w: a sample found wrong results, which were already final. "+
-				"The corrections are in the errata directory, and sheaf job table applies them", found.Job, publisher.ErrWrongResults)
-		case m != nil && m.Job == found.Job && m.Errata == nil && !found.Root.IsZero() && m.ResultRoot != found.Root:
-			return fmt.Errorf("%w: the fetched results are not those that were sampled", publisher.ErrAnswer)
+				"The corrections are in the errata directory, and sheaf job table applies them", f.Job, publisher.ErrWrongResults)
 		}
 	}
 	return nil

@@ -196,7 +196,7 @@ func (sw *sweep) updateErrata(ctx context.Context, j *sweepJob) error {
 			if err != nil {
 				return err
 			}
-			if len(right.Results) != 1 {
+			if len(right.Results) != 1 || right.Results[0].Output != e.Now.Output {
 				return fmt.Errorf("the result of task %d was wrong, but the cluster did not send the corrected result; try again", e.Index)
 			}
 			if err := sw.read(ctx, table.OfTask(j.rows, e.Index), e.By.Job, right.Results[0]); err != nil {
@@ -305,6 +305,9 @@ func (sw *sweep) tell(rows []table.Row) {
 
 // read puts a result into its task's rows. After an error, the rows are unchanged.
 func (sw *sweep) read(ctx context.Context, rows []table.Row, job task.JobID, r protocol.ResultView) error {
+	if r.Exit != task.ExitFailed && r.Files.Digest() != r.Output {
+		return fmt.Errorf("outputs of task %d: %w", rows[0].Task, errOtherBytes)
+	}
 	if sw.exitsOnly && !rows[0].Spec.Packed() {
 		r.Files = nil
 	}

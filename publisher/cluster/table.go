@@ -29,6 +29,8 @@ type JobTable struct {
 	Job    protocol.JobView // the sweep's current job, or a chain that has rounds or has not started a job
 	Jobs   int              // in the sweep
 	Rounds bool             // the rows are rounds, not tasks
+
+	read []*sweepJob
 }
 
 // Table returns a job's results so far; see publisher.Backend. It includes the jobs that extend or retry the job, and
@@ -57,20 +59,17 @@ func (c *Client) ReadTable(ctx context.Context, id task.JobID, o TableOptions) (
 			status(j)
 		}
 	}
-	if !o.Follow { // so that no wrong row is reported
-		if _, err := c.certifySweep(ctx, id); err != nil {
+	if o.Follow {
+		if t, err = c.readTable(ctx, id, o); err != nil {
 			return t, err
 		}
+		attendance.end()
 	}
-	t, err = c.readTable(ctx, id, o)
-	attendance.end()
-	if err != nil || !o.Follow {
-		return t, err
+	report, err := c.certifySweep(ctx, id)
+	if err == nil && (!o.Follow || t.confirm(report) != nil) { // the sample may have brought errata
+		t, err = c.readTable(ctx, id, o)
 	}
-	if corrected, err := c.certifySweep(ctx, id); err != nil || !corrected {
-		return t, err
-	}
-	return c.readTable(ctx, id, o)
+	return t, cmp.Or(err, t.confirm(report))
 }
 
 func (c *Client) readTable(ctx context.Context, id task.JobID, o TableOptions) (t JobTable, err error) {
@@ -131,7 +130,7 @@ func (c *Client) readSweep(ctx context.Context, id task.JobID, o TableOptions) (
 	for _, j := range sw.jobs {
 		t.Caveat = cmp.Or(t.Caveat, cpuCaveat(j.view))
 	}
-	return JobTable{t, sw.current(), len(sw.jobs), false}, nil
+	return JobTable{t, sw.current(), len(sw.jobs), false, sw.jobs}, nil
 }
 
 // cpuCaveat returns the warning for a job whose results differed between CPU classes, or "".

@@ -77,9 +77,9 @@ func (r *Referee) jobsOf(ctx context.Context, v protocol.JobView) (jobs []protoc
 
 // heal samples a job, and samples it again for as long as that brings new errata.
 func (r *Referee) heal(ctx context.Context, v protocol.JobView, b *budget, age time.Duration) (f Finding, err error) {
-	for round := range validation.LastRound + 1 {
+	for range validation.LastRound + 1 {
 		f, err = r.checkJob(ctx, v, b, age)
-		f.Errata, f.NewErrata = v.Sample != nil && v.Errata > 0, round > 0
+		f.Errata = v.Sample != nil && v.Errata > 0
 		if err != nil || !f.correctable {
 			break
 		}
@@ -127,7 +127,7 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 	}
 	below, announced, told := task.Digest{}, true, cmp.Or(v.Sample, &protocol.SampleView{})
 	refuted := told.State == protocol.SampleRefuted && v.Errata == 0 // a luckier sample cannot undo that
-	j.corrected = v.Errata > 0
+	j.corrected, f.Roots = v.Errata > 0, Roots(v)
 	for level, l := range v.Levels {
 		s := &sampler{job: j, level: uint8(level), failed: validation.Round(told.Round)}
 		x := j.state(s.level)
@@ -163,6 +163,14 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 		f.Why += ". To certify it, run sheaf job fetch with --sample N on a machine that can compute its tasks"
 	}
 	return f, err
+}
+
+// Roots returns the roots of a job's first and last levels.
+func Roots(v protocol.JobView) (roots task.RoundRoots) {
+	if n := len(v.Levels); n > 0 {
+		roots = task.RoundRoots{First: v.Levels[0].Root, Last: v.Levels[n-1].Root}
+	}
+	return roots
 }
 
 // sampleIfAble is timedSample for a finished level. If this machine cannot repeat the tasks, the outcome says why.

@@ -36,15 +36,16 @@ type Finding struct {
 	Mismatches []Mismatch `json:"mismatches,omitempty"`
 	Replaced   int        `json:"replaced,omitempty"` // wrong results that earlier samples found
 
-	Root        task.Digest `json:"-"` // of the results that the sample met, with errata applied
-	Errata      bool        `json:"-"` // a referee has had final results corrected
-	NewErrata   bool        `json:"-"` // this command has
-	SpecChecked bool        `json:"-"` // see checkSpec; set only by CheckFolder
-	correctable bool        // the cluster can issue errata for the mismatches
+	Spec        *task.JobSpec   `json:"-"`
+	Root        task.Digest     `json:"-"` // of the results that the sample met, with errata applied
+	Roots       task.RoundRoots `json:"-"` // as released; set only by Check
+	Errata      bool            `json:"-"` // a referee has had final results corrected
+	SpecChecked bool            `json:"-"` // see checkSpec; set only by CheckFolder
+	correctable bool            // the cluster can issue errata for the mismatches
 }
 
 func newFinding(id task.JobID, spec *task.JobSpec) Finding {
-	f := Finding{Job: id, SampleView: protocol.SampleView{State: protocol.SampleUncertified, Tasks: spec.Count(0), WrongAtMost: spec.Count(0)}}
+	f := Finding{Job: id, Spec: spec, SampleView: protocol.SampleView{State: protocol.SampleUncertified, Tasks: spec.Count(0), WrongAtMost: spec.Count(0)}}
 	for level := uint8(1); level < spec.Levels(); level++ {
 		f.Unchecked += spec.Count(level)
 	}
@@ -70,6 +71,15 @@ type Report []Finding
 // Certified reports whether a sample has certified every job.
 func (r Report) Certified() bool {
 	return len(r) > 0 && !slices.ContainsFunc(r, func(f Finding) bool { return f.State != protocol.SampleCertified })
+}
+
+// Confirm returns an error if a job is certified, but same reports that the caller has read something other than
+// what the sample met. Otherwise a coordinator could show right results to the sample, and wrong ones to the user.
+func (r Report) Confirm(id task.JobID, same func(Finding) bool) error {
+	if slices.ContainsFunc(r, func(f Finding) bool { return f.Job == id && f.State == protocol.SampleCertified && !same(f) }) {
+		return fmt.Errorf("%w: job %s has changed since it was sampled; try again", publisher.ErrAnswer, id)
+	}
+	return nil
 }
 
 // Err returns an error that wraps publisher.ErrWrongResults if wrong results were found and not replaced.

@@ -50,10 +50,8 @@ func (j *job) readLevel(ctx context.Context, level uint8, files bool, wanted fun
 		}
 		if r.Exit == task.ExitFailed {
 			r = result{Outcome: protocol.Outcome{Exit: r.Exit}}
-			tree.Add(task.FailedLeaf(i))
-		} else {
-			tree.Add(task.Leaf(i, r.Exit, r.Output))
 		}
+		tree.Add(task.Leaf(i, r.Exit, r.Output))
 		if !wanted(i) {
 			return
 		}
