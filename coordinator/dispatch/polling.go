@@ -144,3 +144,13 @@ func (d *Dispatcher) Silent(host task.HostID) (since task.Millis, silent bool) {
 	})
 	return 0, now > began+pause+silence
 }
+
+// Deserted reports whether all the hosts that could move a stalled stage have stopped calling, or decline its tasks.
+func (d *Dispatcher) Deserted(s *state.Stall) bool {
+	for _, host := range s.Takers {
+		if _, gone := d.Silent(host); !gone && !d.Fleet().Declines(host, s) {
+			return false
+		}
+	}
+	return !s.Many
+}

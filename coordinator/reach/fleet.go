@@ -139,6 +139,17 @@ func (f *Fleet) Forget(host task.HostID) {
 	}
 }
 
+// Declines reports whether a machine's latest offer rules out the tasks of a stalled stage.
+func (f *Fleet) Declines(host task.HostID, s *state.Stall) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if int(host) >= len(f.hosts) || f.hosts[host].offer == nil {
+		return false
+	}
+	o := f.hosts[host].offer
+	return o.outdated || o.memory != 0 && o.memory < s.Memory || !o.allows(f.grant(s.Project, s.Native), s.Native)
+}
+
 // Reset forgets all offers. A new leader calls it, since machines may have told other leaders of changes.
 func (f *Fleet) Reset() {
 	f.mu.Lock()

@@ -37,12 +37,17 @@ func (c *checker) rule(p *protocol.Rule) (state.Command, error) {
 		if err != nil {
 			return nil, answer.Later(1000, "could not read the final results: %v", err)
 		}
-		for _, a := range chunk.Task(r.Index).Attempts {
-			returned := protocol.Outcome{Exit: a.Result.Exit, Output: a.Result.Output}
-			if a.End.Right() && (returned == r.Outcome) == r.Rejects {
-				command.Final = append(command.Final, state.FinalResult{Index: r.Index, Host: chunk.Hosts[a.Host], Output: returned.Output})
+		t := chunk.Task(r.Index)
+		if t.Fail != 0 || (r.Outcome == protocol.Outcome{Exit: t.Result.Exit, Output: t.Result.Output}) != r.Rejects {
+			continue
+		}
+		wrong := state.FinalResult{Index: r.Index, Output: t.Result.Output}
+		for _, a := range t.Attempts {
+			if a.End.Right() {
+				wrong.Hosts = append(wrong.Hosts, chunk.Hosts[a.Host])
 			}
 		}
+		command.Final = append(command.Final, wrong)
 	}
 	return command, nil
 }

@@ -217,6 +217,11 @@ type Stall struct {
 	Takers    []task.HostID // online hosts that could take its first task
 	Many      bool          // there are more of them
 	Convicted task.Millis   // the latest conviction that excludes an online host, or 0
+
+	// Only the leader knows whether the takers' owners allow these.
+	Project string
+	Native  bool
+	Memory  uint64
 }
 
 // Stalled describes a running stage if it is stalled, and otherwise returns nil.
@@ -226,7 +231,11 @@ func (s *Trust) Stalled(stage task.StageID) *Stall {
 	if !s.work.sampled(stage) || x.open > 0 || x.disputes > 0 || !waits && st.Cursor >= st.Searched() {
 		return nil
 	}
-	stall := &Stall{}
+	stall := &Stall{
+		Project: s.registry.projects.At(s.work.jobOf(stage).Project).Name,
+		Native:  s.work.platformOf(stage).Native(),
+		Memory:  s.work.limitsOf(stage).Memory,
+	}
 	for id, h := range s.sampleOnline {
 		switch c := s.ConvictedAt(stage, id); {
 		case c != nil:
@@ -240,14 +249,6 @@ func (s *Trust) Stalled(stage task.StageID) *Stall {
 		}
 	}
 	return stall
-}
-
-// Deserted reports whether nobody is left for a stalled stage. silent reports whether a host has stopped calling.
-func (s *Stall) Deserted(silent func(task.HostID) (task.Millis, bool)) bool {
-	return !s.Many && !slices.ContainsFunc(s.Takers, func(host task.HostID) bool {
-		_, gone := silent(host)
-		return !gone
-	})
 }
 
 // Review judges tasks again that would otherwise wait for somebody who does not come.

@@ -58,10 +58,10 @@ type Rule struct {
 	Final []FinalResult `msgpack:"f,omitempty"`
 }
 
-// FinalResult is a released result, and one of the hosts that returned it.
+// FinalResult is a released result, and the hosts that returned it. A reused result has none.
 type FinalResult struct {
 	Index  uint64      `msgpack:"i"`
-	Host   task.Key    `msgpack:"h"`
+	Hosts  []task.Key  `msgpack:"h,omitempty"`
 	Output task.Digest `msgpack:"o"`
 }
 
@@ -76,9 +76,10 @@ func (c *Rule) apply(s *State) Answer {
 		}
 	}
 	for _, f := range c.Final {
-		host, ok := s.Registry.hostOf[f.Host]
-		if ok && (s.Work.Exact(stage) || s.Host(host).Facts.CPU == c.Rule.CPU) && !s.Trust.readErrata(stage) {
-			s.Trust.convictAccount(stage, f.Index, host, f.Output, &Ruling{Arch: c.Rule.Arch})
+		for _, key := range f.Hosts { // a sheaf does not say which CPU class a native result came from
+			if host, ok := s.Registry.hostOf[key]; ok && s.Work.Exact(stage) && !s.Trust.readErrata(stage) {
+				s.Trust.convictAccount(stage, f.Index, host, f.Output, &Ruling{Arch: c.Rule.Arch})
+			}
 		}
 		s.Work.doubt(stage)
 	}
@@ -162,12 +163,13 @@ func (s *Trust) condemn(slots []uint32, r *Ruling) {
 	}
 }
 
-// contradicts reports whether a ruling proves a result wrong. A native program may give other bytes on another CPU.
+// contradicts reports whether a ruling proves a result wrong. A native program may give other bytes on another CPU,
+// and may run out of time on a slower one.
 func (s *Trust) contradicts(slot uint32, r *Ruling) bool {
 	a := s.work.attempts.At(slot)
 	h := s.registry.hosts.At(a.Host)
 	switch {
-	case h.Referee != 0:
+	case h.Referee != 0, a.Exit == task.ExitWorkLimit && s.work.platformOf(a.Stage).Native():
 		return false
 	case r.Rejects:
 		return r.Outcome == protocol.Outcome{Exit: a.Exit, Output: a.Output}

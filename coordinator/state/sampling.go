@@ -215,14 +215,15 @@ func (s *Work) certify(stage task.StageID, reopened uint64, c protocol.Certifica
 	switch {
 	case c.Sample > st.Count || c.Round > maxRound || s.jobOf(stage).Of != 0:
 		return protocol.Refuse(protocol.CodeInvalid, "the sample does not fit the job")
-	case open && !c.Refuted && (!s.Complete(stage) || reopened != st.Sampling.Reopened):
+	case open && (reopened != st.Sampling.Reopened || !c.Refuted && !s.Complete(stage)):
 		return protocol.Refuse(protocol.CodeConflict, "the results have changed since the sample was compared with them")
 	case was != nil && !was.Refuted && !c.Refuted && c.Sample <= was.Sample:
 		return nil
 	}
 	x := s.editSampling(stage)
 	x.Certificate, x.WrongAtMost = &c, validation.Round(c.Round).WrongAtMost(st.Count, c.Sample)
-	if open && c.Refuted && s.running(stage) {
+	errataFollow := x.Doubted && s.Complete(stage)
+	if open && c.Refuted && !errataFollow && s.running(stage) {
 		s.cancelJob(st.Job, "")
 	}
 	return nil

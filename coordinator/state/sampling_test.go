@@ -202,6 +202,31 @@ func TestANativeProgramConvictsOnlyForItself(t *testing.T) {
 	}
 }
 
+func TestASlowHostIsNotConvicted(t *testing.T) {
+	w := newPinnedWorld(t, pinnedSpec(1, 2))
+	host := w.join('I')
+	late := result(w.take(host), 'x')
+	late.Exit = task.ExitWorkLimit
+	w.report(host, late)
+	job, _ := w.s.Job(w.s.JobOf(w.stage))
+	w.must(&state.Rule{Request: w.request(publisher), Rule: protocol.Rule{Job: job.ID, Arch: "amd64", CPU: cpus['I'], Rulings: []protocol.Ruling{ruling(0, 'y')}}})
+	if (sampledJob{world: w.world, stage: w.stage}).convicted(10) {
+		t.Error("running out of CPU time convicted the host")
+	}
+}
+
+func TestAnOutdatedRefutationStopsNoJob(t *testing.T) {
+	j := newSampledJob(t, 1)
+	j.attend(protocol.MaxStay)
+	j.compute(0, wrong, 10, 20)
+	if err := j.rule(publisher, ruling(0, right)); err != nil {
+		t.Fatal(err)
+	}
+	if err := j.endSample(0, protocol.Certificate{Refuted: true}); !protocol.HasCode(err, protocol.CodeConflict) {
+		t.Errorf("got %v, want a conflict", err)
+	}
+}
+
 func TestOnlyNamedKeysRefereeForTheCluster(t *testing.T) {
 	j, referee := newSampledJob(t, 1), key(203)
 	attend := func() *protocol.Error {

@@ -45,7 +45,7 @@ func (s *Sweeper) review(ctx context.Context) (bool, error) {
 	})
 	for k := range levels {
 		l := &levels[k]
-		l.Single = l.Single || l.stall != nil && l.stall.Deserted(s.silent)
+		l.Single = l.Single || l.stall != nil && (len(l.stall.Takers) == 0 || s.callers != nil && s.callers.Deserted(l.stall))
 	}
 	return s.finding(func(st *state.State, now task.Millis) (due []state.Command) {
 		for _, l := range levels {
@@ -57,14 +57,8 @@ func (s *Sweeper) review(ctx context.Context) (bool, error) {
 	})(ctx)
 }
 
-func (s *Sweeper) silent(host task.HostID) (since task.Millis, silent bool) {
-	if s.callers == nil {
-		return 0, false
-	}
-	return s.callers.Silent(host)
-}
-
-// suspects finds the released results that a convicted account returned, or that were reduced from a corrected result.
+// suspects finds the released results that a convicted account returned, that were reduced from a corrected result, or
+// that were reused, since nothing records who returned those.
 func (s *Sweeper) suspects(ctx context.Context, r *revision) error {
 	most := task.MaxExams
 	if r.level > 0 {
@@ -84,8 +78,9 @@ func (s *Sweeper) suspects(ctx context.Context, r *revision) error {
 			for i := max(r.from, sheaf.First); i < min(r.next, sheaf.First+uint64(len(sheaf.Tasks))); i++ {
 				t := sheaf.Task(i)
 				correction, known := corrected[i]
+				doubtful := !t.Origin.Job.IsZero() || slices.ContainsFunc(t.Attempts, convicted)
 				switch {
-				case t.Fail != 0 || !r.readsCorrection(i) && (known || !slices.ContainsFunc(t.Attempts, convicted)):
+				case t.Fail != 0 || !r.readsCorrection(i) && (known || !doubtful):
 				case len(r.exams) == most:
 					r.next = i
 				case known:

@@ -43,7 +43,7 @@ func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case,
 		return nil, refused
 	}
 	for k, stall := range stalls {
-		if !stall.Deserted(s.Dispatch.Silent) {
+		if !s.Dispatch.Deserted(stall) {
 			cases[k].Deserted = 0
 		}
 	}

@@ -29,9 +29,10 @@ type Node interface {
 // Dispatcher knows which hosts are calling, on the leader.
 type Dispatcher interface {
 	Silent(host task.HostID) (since task.Millis, silent bool) // reports whether a host has stopped calling; since is 0 if unknown
-	Aside() bool                                              // reports whether all connected machines have paused
-	Compiling() map[task.StageID]bool                         // returns the stages whose program some machine is compiling
-	TooLong() map[task.StageID]task.Millis                    // returns the task durations of the stages that batch hosts lack the time for
+	Deserted(*state.Stall) bool
+	Aside() bool                           // reports whether all connected machines have paused
+	Compiling() map[task.StageID]bool      // returns the stages whose program some machine is compiling
+	TooLong() map[task.StageID]task.Millis // returns the task durations of the stages that batch hosts lack the time for
 }
 
 // Log is the public log.

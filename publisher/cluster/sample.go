@@ -91,7 +91,7 @@ type checked struct {
 
 func outcomes(jobs []protocol.JobView) (text string) {
 	for _, j := range jobs {
-		text += fmt.Sprintln(j.Job, j.State, j.ResultRoot, j.Errata)
+		text += fmt.Sprintln(j.Job, j.State, j.ResultRoot, j.Errata, cmp.Or(j.Chain, &protocol.ChainView{}).Rounds)
 	}
 	return text
 }

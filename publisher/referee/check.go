@@ -144,21 +144,23 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 		switch below = x.Root; {
 		case v.Sample == nil:
 		case len(x.Wrong) > 0:
-			err = j.report(ctx, s.level, x)
 			f.correctable = !j.native(s.level) && j.spec.Compare == nil && (level > 0 || j.spec.Prove == nil) && hasLies(x.Wrong)
-			if !f.correctable {
+			if err := j.report(ctx, s.level, x); err != nil {
+				f.correctable, f.Why = false, "Run this command again, since there was an error in "+err.Error()
+			} else if !f.correctable {
 				f.Why = "The results are final, and the cluster cannot correct these. Retry failed tasks, or submit the job again, with --watch"
 			}
 		case x.Sample > 0 && !refuted && (!announced || v.Sample.State != protocol.SampleCertified):
 			certificate := protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round)}
 			_, _ = j.account.Call(ctx, protocol.PurposeEndSample, protocol.EndSample{Job: j.id, Level: s.level, Certificate: certificate}) // only for other readers
 		}
-		if err != nil || x.Sample == 0 { // the levels above rest on this one
+		if x.Sample == 0 { // the levels above rest on this one
 			break
 		}
 	}
-	if refuted && len(f.Mismatches) == 0 {
-		f.SampleView, f.Why = *told, "A referee found them. Run this command on that machine, or submit the job again"
+	healed := !refuted && f.State == protocol.SampleCertified && f.Unchecked == 0
+	if told.State == protocol.SampleRefuted && !healed && len(f.Mismatches) == 0 {
+		f.SampleView, f.Why = *told, "A referee found them. Run this command on that machine with --sample N, or submit the job again"
 	} else if f.State == protocol.SampleUncertified {
 		f.Why += ". To certify it, run sheaf job fetch with --sample N on a machine that can compute its tasks"
 	}

@@ -98,6 +98,7 @@ func (j *job) state(level uint8) levelRecord {
 func (j *job) close() {
 	if j.unlock != nil {
 		_ = j.unlock() // the lock ends with the process at the latest
+		j.unlock = nil
 	}
 }
 
@@ -204,7 +205,7 @@ func (j *job) compute(ctx context.Context, level uint8, i uint64, below map[uint
 		}
 		return files.Request(ctx, &t)
 	})
-	if errors.Is(err, sandbox.ErrWallLimit) || errors.Is(err, sandbox.ErrOutgrown) || len(o.Outputs) > j.spec.MaxOutputs(level) {
+	if j.gaveUp(level, o.Exit) || errors.Is(err, sandbox.ErrWallLimit) || errors.Is(err, sandbox.ErrOutgrown) || len(o.Outputs) > j.spec.MaxOutputs(level) {
 		return own{Outcome: protocol.Outcome{Exit: task.ExitFailed}}, nil
 	}
 	got := own{Outcome: protocol.Outcome{Exit: o.Exit, Output: o.Outputs.Digest()}, Work: o.Work}
@@ -240,6 +241,11 @@ func (j *job) equal(ctx context.Context, i uint64, a, b result) (bool, error) {
 		return a.Outcome == b.Outcome, nil
 	}
 	return j.examine(ctx, i, a, b)
+}
+
+// gaveUp reports whether a task ended without an answer. A native program's work is CPU time, which varies by machine.
+func (j *job) gaveUp(level uint8, exit task.Exit) bool {
+	return exit == task.ExitFailed || exit == task.ExitWorkLimit && j.native(level)
 }
 
 func (j *job) native(level uint8) bool { return task.PlatformOf(j.spec.MeterOf(level)).Native() }

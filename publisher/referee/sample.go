@@ -196,10 +196,10 @@ func (s *sampler) differs(ctx context.Context, i uint64) (bool, error) {
 	switch {
 	case err != nil:
 		return false, err
-	case claimed.Exit == task.ExitFailed && got.Exit == 0 && proved:
+	case s.gaveUp(s.level, claimed.Exit) && got.Exit == 0 && proved:
 		holds, err := s.examine(ctx, i, got.result())
 		return holds && err == nil, err
-	case claimed.Exit == task.ExitFailed:
+	case s.gaveUp(s.level, claimed.Exit):
 		return got.Exit == 0, nil
 	case got.Exit == task.ExitFailed:
 		return false, errTooSlow
@@ -239,7 +239,7 @@ func (s *sampler) confirm(ctx context.Context, tasks []uint64) (wrong []Mismatch
 func (s *sampler) mismatch(ctx context.Context, i uint64) (Mismatch, error) {
 	claimed := s.claimed[i]
 	accounts, cpus := s.returnedBy(ctx, s.level, i)
-	m := Mismatch{Job: s.id, Level: s.level, Index: i, Accounts: accounts, Failed: claimed.Exit == task.ExitFailed}
+	m := Mismatch{Job: s.id, Level: s.level, Index: i, Accounts: accounts, Failed: s.gaveUp(s.level, claimed.Exit)}
 	examined := s.spec.Compare != nil || s.level == 0 && s.spec.Prove != nil
 	if examined && !m.Failed {
 		m.Ruling = protocol.Ruling{Index: i, Outcome: claimed.Outcome, Rejects: true}
@@ -284,8 +284,8 @@ func (s *sampler) repeat(ctx context.Context, i uint64, below map[uint64]result,
 
 func (s *sampler) reproduce(ctx context.Context, i uint64, below map[uint64]result, first own) error {
 	again, err := s.compute(ctx, s.level, i, below)
-	if err != nil {
-		return err
+	if err != nil || again.Exit == task.ExitFailed || first.Exit == task.ExitFailed {
+		return cmp.Or(err, errTooSlow)
 	}
 	if same, err := s.equal(ctx, i, again.result(), first.result()); !same {
 		return cmp.Or(err, errUnstable)

@@ -92,6 +92,11 @@ func refused(err error) bool {
 	return slices.Contains([]publisher.Code{publisher.CodeNotAllowed, publisher.CodeNotFound}, publisher.CodeOf(err))
 }
 
+// passing reports whether an error only means that the results have changed, or that the cluster is briefly away.
+func passing(err error) bool {
+	return errors.Is(err, errIncomplete) || protocol.HasCode(err, protocol.CodeConflict) || publisher.CodeOf(err) == publisher.CodeUnavailable
+}
+
 // attend keeps telling the cluster that the referee is present.
 func (r *Referee) attend(ctx context.Context, scope protocol.Scope) error {
 	for {
@@ -142,6 +147,10 @@ func (h *hearing) run(ctx context.Context, r *Referee, first protocol.Case) erro
 		h.budget = &budget{}
 	}
 	h.unable = h.open(ctx)
+	for passing(h.unable) && pace.Sleep(ctx, grace) {
+		h.close()
+		h.unable = h.open(ctx)
+	}
 	defer h.close()
 	var ahead *background
 	defer func() { ahead.end() }()
@@ -164,10 +173,10 @@ func (h *hearing) run(ctx context.Context, r *Referee, first protocol.Case) erro
 			ahead.end()
 			ahead = nil
 		case c.Sampled && c.Deserted >= desertedFor && !h.scope.Job.IsZero(): // otherwise nobody is waiting
-			err = h.abandon(ctx)
+			err = h.abandon(ctx, c)
 		}
 		failures++
-		if err == nil || errors.Is(err, errIncomplete) || protocol.HasCode(err, protocol.CodeConflict) { // the results have changed
+		if err == nil || passing(err) {
 			failures = 0
 		} else if failures > 2 {
 			h.unable = err
@@ -255,10 +264,12 @@ func (h *hearing) certify(ctx context.Context, c protocol.Case, ahead *backgroun
 		if replaceable && x.Root != h.ruled && x.Round < validation.LastRound {
 			h.Say("In the sample of job %s, %s. Their work is being computed again.", h.id, describe(x.Wrong))
 			h.budget.renew()
-			h.ruled = x.Root
-			return h.report(ctx, h.level, x)
+			if err = h.report(ctx, h.level, x); err == nil {
+				h.ruled = x.Root
+			}
+			return err
 		}
-		end.Certificate = protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round), Refuted: hasLies(x.Wrong) && x.Round >= validation.LastRound}
+		end.Certificate = protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round), Refuted: hasLies(x.Wrong)}
 	}
 	_, err := h.account.Call(ctx, protocol.PurposeEndSample, end)
 	return err
@@ -273,12 +284,12 @@ func (s *sampler) timedSample(ctx context.Context, b *budget, age time.Duration,
 }
 
 // abandon stops a job for which only convicted volunteers are left.
-func (h *hearing) abandon(ctx context.Context) error {
+func (h *hearing) abandon(ctx context.Context, c protocol.Case) error {
 	err := h.edit(h.level, true, func(x *levelRecord) {
 		x.Why = "Every volunteer who could finish it has been caught returning wrong results, so it was stopped. Submit it again when other volunteers have joined"
 	})
 	if err == nil {
-		_, err = h.account.Call(ctx, protocol.PurposeEndSample, protocol.EndSample{Job: h.id, Level: h.level, Certificate: protocol.Certificate{Refuted: true}})
+		_, err = h.account.Call(ctx, protocol.PurposeEndSample, protocol.EndSample{Job: h.id, Level: h.level, Reopened: c.Reopened, Certificate: protocol.Certificate{Refuted: true}})
 	}
 	return err
 }
