@@ -3,6 +3,7 @@ package protocol
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/task"
@@ -111,6 +112,7 @@ type SampleView struct {
 	WrongAtMost uint64 `json:"wrong_at_most"`                 // results of level 0, at 95 % confidence
 	Round       uint8  `json:"failed_samples,omitempty"`      // how many samples of level 0 have contained a wrong result
 	Unchecked   uint64 `json:"reduction_unchecked,omitempty"` // tasks of the reduction that were not recomputed
+	Errata      bool   `json:"with_errata,omitempty"`         // final results were corrected, so a certificate holds only with the corrections
 }
 
 // String says what the sample shows, as a clause.
@@ -121,7 +123,7 @@ func (v SampleView) String() string {
 	case v.State == SamplePending:
 		return "not sampled yet"
 	case v.State == SampleRefuted:
-		return "not certified: a referee found wrong results, and they were not replaced"
+		return "not certified: a referee found wrong results that were not replaced, or only convicted volunteers were left"
 	case v.State != SampleCertified:
 		return "not certified: no referee's sample confirms the results, so they rest on the volunteers' word"
 	case v.Sample == v.Tasks:
@@ -129,10 +131,18 @@ func (v SampleView) String() string {
 	case v.WrongAtMost == 0:
 		text = fmt.Sprintf("certified: %s of %s tasks were recomputed and match, so no result is wrong, at 95 %% confidence", quantity.Grouped(v.Sample), quantity.Grouped(v.Tasks))
 	}
+	if v.Errata {
+		text = strings.Replace(text, "certified", "certified with its errata applied", 1)
+	}
 	if v.Unchecked > 0 {
 		text += fmt.Sprintf("; the reduction is not certified, because %s of its tasks were not recomputed", quantity.Grouped(v.Unchecked))
 	}
 	return text
+}
+
+// HasWrongResults reports whether the cluster knows that some of a job's or a chain's results are wrong as released.
+func (j *JobView) HasWrongResults() bool {
+	return j.Errata > 0 || j.Sample != nil && j.Sample.State == SampleRefuted
 }
 
 // percentUp formats a share as a percentage, rounded up to two significant digits so that a bound stays true.

@@ -112,6 +112,7 @@ func sampleView(v *state.State, j *state.Job, spec *task.JobSpec) *protocol.Samp
 	}
 	for _, id := range j.Stages {
 		st := v.Stage(id)
+		out.Errata = out.Errata || v.Trust.Errata(id) > 0
 		switch c := st.Sampling.Certificate; {
 		case c != nil && c.Refuted, st.Sampling.Doubted && (c == nil || c.Sample == 0):
 			return &protocol.SampleView{State: protocol.SampleRefuted, Tasks: out.Tasks, WrongAtMost: out.Tasks, Round: out.Round}

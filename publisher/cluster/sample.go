@@ -62,10 +62,16 @@ func (a *attendance) end() {
 }
 
 // certify samples those of the jobs that are the account's own, and logs what that shows. It returns an error with
-// publisher.CodeCheckFailed if wrong results remain.
+// publisher.CodeCheckFailed if wrong results remain. For other jobs, it warns of wrong results that the cluster knows.
 func (c *Client) certify(ctx context.Context, jobs ...protocol.JobView) (referee.Report, error) {
-	jobs = slices.DeleteFunc(jobs, func(j protocol.JobView) bool { return !c.Owns(j) || j.Forgotten() })
-	if c.referee() == nil || len(jobs) == 0 {
+	skipped := func(j protocol.JobView) bool { return c.referee() == nil || !c.Owns(j) || j.Forgotten() }
+	for _, j := range jobs {
+		if skipped(j) && j.HasWrongResults() {
+			c.logf("Job %s has results that are known to be wrong, and not all may be corrected here. See: sheaf job show %[1]s", j.Job)
+		}
+	}
+	jobs = slices.DeleteFunc(jobs, skipped)
+	if len(jobs) == 0 {
 		return nil, nil
 	}
 	last := c.checked.Load()
@@ -98,9 +104,6 @@ func outcomes(jobs []protocol.JobView) (text string) {
 
 // certifySweep is certify for all jobs that a table shows.
 func (c *Client) certifySweep(ctx context.Context, id task.JobID) (referee.Report, error) {
-	if c.referee() == nil {
-		return nil, nil
-	}
 	jobs, err := c.jobsOfSweep(ctx, id)
 	if err != nil {
 		return nil, err

@@ -34,7 +34,7 @@ func (r *Referee) Check(ctx context.Context, views ...protocol.JobView) (report 
 				f.State, f.Mismatches, f.Why = protocol.SampleUncertified, nil, "some of its failed tasks succeed on this machine"
 			}
 			if v.Chain != nil && f.Errata {
-				f.State, f.Why = protocol.SampleRefuted, "Errata do not reach the jobs that have read them, so submit the chain again with --watch"
+				f.State, f.Why = protocol.SampleRefuted, "Some final results were wrong. Errata do not reach the jobs that have read those, so submit the chain again with --watch"
 			}
 			report = append(report, f)
 		}
@@ -83,7 +83,7 @@ func (r *Referee) heal(ctx context.Context, v protocol.JobView, b *budget, age t
 		if err != nil || !f.correctable {
 			break
 		}
-		r.Say("In the sample of job %s, %s. The results are final, so the cluster is computing errata.", v.Job, describe(f.Mismatches))
+		r.Say("In the sample of job %s, %s. The results are final, so this waits for other volunteers to compute errata.", v.Job, describe(f.Mismatches))
 		b.renew()
 		timed, stop := b.spend(ctx, age, r.asked())
 		obstacle := r.serve(timed, protocol.Scope{Job: v.Job}, func(cases []protocol.Case) bool {
@@ -118,7 +118,7 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 		f.Why = "it did not finish"
 		if v.Sample != nil && v.Sample.State == protocol.SampleRefuted {
 			x := j.state(uint8(len(v.Levels) - 1))
-			f.State, f.Mismatches, f.Why = protocol.SampleRefuted, x.Wrong, cmp.Or(x.Why, "The job was stopped, because replacing them did not help")
+			f.State, f.Mismatches, f.Why = protocol.SampleRefuted, x.Wrong, cmp.Or(x.Why, "The job was stopped, because its wrong results could not be replaced")
 		}
 		return f, nil
 	}
@@ -148,7 +148,7 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 			if err := j.report(ctx, s.level, x); err != nil {
 				f.correctable, f.Why = false, "Run this command again, since there was an error in "+err.Error()
 			} else if !f.correctable {
-				f.Why = "The results are final, and the cluster cannot correct these. Retry failed tasks, or submit the job again, with --watch"
+				f.Why = "The results are final, and the cluster cannot correct these. Make sure that the program does not depend on the date or on chance, and submit the job again with --watch. To read these results anyway, add --sample off"
 			}
 		case x.Sample > 0 && !refuted && (!announced || v.Sample.State != protocol.SampleCertified):
 			certificate := protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round)}
@@ -160,9 +160,9 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 	}
 	healed := !refuted && f.State == protocol.SampleCertified && f.Unchecked == 0
 	if told.State == protocol.SampleRefuted && !healed && len(f.Mismatches) == 0 {
-		f.SampleView, f.Why = *told, "A referee found them. Run this command on that machine with --sample N, or submit the job again"
-	} else if f.State == protocol.SampleUncertified {
-		f.Why += ". To certify it, run sheaf job fetch with --sample N on a machine that can compute its tasks"
+		f.SampleView, f.Why = *told, "A referee found wrong results. Run this command on that machine with --sample N, or submit the job again"
+	} else if f.State == protocol.SampleUncertified && f.Why != errUnstable.Error() {
+		f.Why += ". To try again, here or on another machine, run sheaf job fetch with --sample N"
 	}
 	return f, err
 }
@@ -201,7 +201,7 @@ func (r *Referee) CheckFolder(ctx context.Context, dir string) (report Report, _
 		if err != nil {
 			return nil, err
 		}
-		if _, err := r.checkFetchedSpec(ctx, chain.Manifest.Chain, protocol.EncodeChain(chain.Chain)); err != nil {
+		if _, err := checkSpec(chain.Manifest.Chain, r.currentView(ctx, chain.Manifest.Chain).Salt, protocol.EncodeChain(chain.Chain)); err != nil {
 			return nil, err
 		}
 		dirs = nil
@@ -230,13 +230,12 @@ func (r *Referee) CheckFolder(ctx context.Context, dir string) (report Report, _
 	return report, nil
 }
 
-// checkFetchedSpec is checkSpec with the salt from the cluster, if that still knows the job.
-func (r *Referee) checkFetchedSpec(ctx context.Context, id task.JobID, spec []byte) (checked bool, err error) {
-	var v protocol.JobView
+// currentView returns what the cluster says about a fetched job, which is nothing if it is gone or has forgotten the job.
+func (r *Referee) currentView(ctx context.Context, id task.JobID) (v protocol.JobView) {
 	if r.account != nil {
 		v, _ = r.jobView(ctx, id)
 	}
-	return checkSpec(id, v.Salt, spec)
+	return v
 }
 
 // checkFetched samples one job's directory.
@@ -247,11 +246,8 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder)
 		f.Why = "some of its results are not final, so no root covers them. Fetch it again when it has finished"
 		return f, nil
 	}
-	if m.Errata != nil {
-		f.State, f.Why = protocol.SampleRefuted, "The results under its root stay wrong. The corrections are in the errata directory, and sheaf job table applies them"
-		return f, nil
-	}
-	if f.SpecChecked, err = r.checkFetchedSpec(ctx, m.Job, protocol.EncodeSpec(folder.Spec)); err != nil {
+	v := r.currentView(ctx, m.Job)
+	if f.SpecChecked, err = checkSpec(m.Job, v.Salt, protocol.EncodeSpec(folder.Spec)); err != nil {
 		return f, err
 	}
 	r.Offer(folder.Index())
@@ -266,7 +262,10 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder)
 			break
 		}
 	}
-	if f.State == protocol.SampleUncertified {
+	if m.Errata != nil || v.HasWrongResults() { // a lucky sample cannot undo that
+		f.State, f.Sample, f.WrongAtMost = protocol.SampleRefuted, 0, f.Tasks
+		f.Why = "The cluster knows that some results under its root are wrong. sheaf job table applies any corrections"
+	} else if f.State == protocol.SampleUncertified {
 		f.Why += ". Run this command on a machine that can compute the tasks, with --server URL or --from JOBFILE for their files"
 	}
 	return f, nil

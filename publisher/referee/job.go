@@ -32,7 +32,7 @@ type job struct {
 	results   results
 	unlock    func() error // nil if the record is not saved
 
-	programs sync.Map // of task.Digest to io.ReaderAt
+	programs sync.Map // of task.Digest to []byte
 
 	mu     sync.Mutex // guards the record
 	record *record
@@ -68,7 +68,7 @@ func (r *Referee) openJob(ctx context.Context, v protocol.JobView) (*job, error)
 		j.close()
 		return nil, ctx.Err()
 	} else if err != nil {
-		r.Say("The sample of job %s cannot be stored, so each command will draw a new one: %v", v.Job, err)
+		r.unsaved(err)
 	}
 	rec := loadRecord(v.Job)
 	rec.Spec, rec.Seed = task.Sum(encoded), cmp.Or(rec.Seed, j.record.Seed)
@@ -77,15 +77,22 @@ func (r *Referee) openJob(ctx context.Context, v protocol.JobView) (*job, error)
 }
 
 // edit changes a level's record, and saves it at once if that is important, and otherwise now and then.
-func (j *job) edit(level uint8, important bool, change func(*levelRecord)) error {
+func (j *job) edit(level uint8, important bool, change func(*levelRecord)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	change(j.record.level(level))
 	if j.unlock == nil || !important && time.Since(j.saved) < 5*time.Second {
-		return nil
+		return
 	}
 	j.saved = time.Now()
-	return j.record.save(j.id)
+	if err := j.record.save(j.id); err != nil {
+		j.unsaved(err)
+	}
+}
+
+// unsaved warns once that records cannot be stored. A sample without a record is still better than none.
+func (r *Referee) unsaved(err error) {
+	r.warned.Do(func() { r.Say("The sample cannot be stored, so each command will draw a new one: %v", err) })
 }
 
 // state returns a copy of a level's record. Its map must not be used.
@@ -103,7 +110,7 @@ func (j *job) close() {
 }
 
 // patient reports whether the user has asked for a sample of a certain size, which no budget may cut short.
-func (j *job) patient() bool { return j.strict || j.asked() }
+func (j *job) patient() bool { return j.strict || j.asked() || j.record.Sample > 0 }
 
 // maxDefaultInputs is how much a sample that nobody asked for may copy or download, in bytes.
 const maxDefaultInputs = 8 << 30

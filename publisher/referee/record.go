@@ -26,6 +26,7 @@ type record struct {
 	Format int                    `json:"format"`
 	Spec   task.Digest            `json:"spec,omitzero"`
 	Strict bool                   `json:"strict,omitempty"` // see protocol.Refereeing
+	Sample uint64                 `json:"sample,omitempty"` // the size that was chosen at submission
 	Seed   task.Digest            `json:"seed,omitzero"`    // the secret from which every draw follows
 	Levels map[uint8]*levelRecord `json:"levels,omitempty"`
 }

@@ -46,7 +46,8 @@ type Referee struct {
 	runner  func() (sandbox.Runner, error)
 	cores   chan struct{} // holds a token for each running task
 
-	mu sync.Mutex // guards calls of Progress
+	warned sync.Once
+	mu     sync.Mutex // guards calls of Progress
 }
 
 // New returns a referee that works with an account's cluster. The account may be nil for CheckFolder.
@@ -73,7 +74,7 @@ func (r *Referee) Offer(blobs []publisher.Blob) { r.files.offer(blobs) }
 // Submitted remembers what this machine has submitted, so that a cluster cannot later present another specification.
 func (r *Referee) Submitted(id task.JobID, spec []byte, strict bool) {
 	// Without the record, the specification is still checked against the ID.
-	_ = (&record{Spec: task.Sum(spec), Strict: strict}).save(id)
+	_ = (&record{Spec: task.Sum(spec), Strict: strict, Sample: r.Sample}).save(id)
 }
 
 // size returns how many tasks of a job's level the sample of a round has.
@@ -87,7 +88,7 @@ func (r *Referee) size(j *job, level uint8, round validation.Round) uint64 {
 	case !j.patient():
 		return round.Grown(tasks, validation.DefaultSample(tasks))
 	}
-	size := round.Grown(tasks, r.Sample)
+	size := round.Grown(tasks, cmp.Or(r.Sample, j.record.Sample))
 	if r.Bound > 0 {
 		size = max(size, round.SampleFor(tasks, r.Bound))
 	}

@@ -39,7 +39,6 @@ type Finding struct {
 	Spec        *task.JobSpec   `json:"-"`
 	Root        task.Digest     `json:"-"` // of the results that the sample met, with errata applied
 	Roots       task.RoundRoots `json:"-"` // as released; set only by Check
-	Errata      bool            `json:"-"` // a referee has had final results corrected
 	SpecChecked bool            `json:"-"` // see checkSpec; set only by CheckFolder
 	correctable bool            // the cluster can issue errata for the mismatches
 }
@@ -88,14 +87,14 @@ func (r Report) Err() error {
 	if k < 0 {
 		return nil
 	}
-	text := "some of its results are known to be wrong"
+	text := ""
 	if len(r[k].Mismatches) > 0 {
-		text = "in the sample, " + describe(r[k].Mismatches)
+		text = ": in the sample, " + describe(r[k].Mismatches)
 	}
 	if r[k].Why != "" {
 		text += ". " + r[k].Why
 	}
-	return fmt.Errorf("job %s is %w: %s", r[k].Job, publisher.ErrWrongResults, text)
+	return fmt.Errorf("job %s is %w%s", r[k].Job, publisher.ErrWrongResults, text)
 }
 
 // String says in one line what the samples show, unless Err has more to say.
@@ -113,9 +112,6 @@ func (r Report) String() string {
 		}
 	}
 	text := fmt.Sprintf("job %s is %s", weakest.Job, weakest.SampleView)
-	if weakest.Errata {
-		text = "with its errata applied, " + text
-	}
 	if weakest.State != protocol.SampleCertified {
 		text = fmt.Sprintf("job %s is not certified: %s", weakest.Job, weakest.Why)
 	} else if weakest.Why != "" {

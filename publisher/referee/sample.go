@@ -94,7 +94,7 @@ func (s *sampler) own(ctx context.Context, i uint64) (own, error) {
 		}
 		got, err := s.compute(ctx, 0, i, nil)
 		if err == nil && got.Exit != task.ExitFailed {
-			_ = s.edit(0, false, func(x *levelRecord) { x.Own[i] = got }) // at worst, a later command computes it again
+			s.edit(0, false, func(x *levelRecord) { x.Own[i] = got })
 		}
 		return got, err
 	})
@@ -118,13 +118,13 @@ func (s *sampler) fix(ctx context.Context) (suspects, drawn []uint64, err error)
 	if err != nil {
 		return nil, nil, err
 	}
-	err = s.edit(s.level, true, func(x *levelRecord) {
+	s.edit(s.level, true, func(x *levelRecord) {
 		if x.Root == root && x.Below == below {
 			return
 		}
 		*x = levelRecord{Round: next, Root: root, Below: below, Suspects: x.Suspects, Own: x.Own}
 	})
-	return was.Suspects, s.draw(s.state(s.level).Round), err
+	return was.Suspects, s.draw(s.state(s.level).Round), nil
 }
 
 // sample compares a sample with the level's results, and records the outcome. Tasks run until timed ends. A mismatch is
@@ -163,7 +163,7 @@ func (s *sampler) sample(ctx, timed context.Context) (levelRecord, error) {
 	if errors.Is(why, context.DeadlineExceeded) || errors.Is(why, context.Canceled) {
 		why = errOutOfTime
 	}
-	err = s.edit(s.level, true, func(x *levelRecord) {
+	s.edit(s.level, true, func(x *levelRecord) {
 		x.Sample, x.Wanted, x.Wrong, x.Why = uint64(matched), uint64(len(drawn)), wrong, ""
 		for _, m := range wrong {
 			if !slices.Contains(x.Suspects, m.Index) {
@@ -177,7 +177,7 @@ func (s *sampler) sample(ctx, timed context.Context) (levelRecord, error) {
 			x.Wanted = 0 // the cause may pass, so the next command tries again
 		}
 	})
-	return s.state(s.level), err
+	return s.state(s.level), nil
 }
 
 // ended reports whether a stored sample answers what the user has asked for.

@@ -260,6 +260,9 @@ func (h *hearing) certify(ctx context.Context, c protocol.Case, ahead *backgroun
 		if err != nil {
 			return err
 		}
+		if x.Wanted == 0 && len(x.Wrong) == 0 { // the cause may pass, or another referee may do better
+			return errors.New(x.Why)
+		}
 		replaceable := slices.ContainsFunc(x.Wrong, func(m Mismatch) bool { return !m.Failed || !slices.Contains(before, m.Index) })
 		if replaceable && x.Root != h.ruled && x.Round < validation.LastRound {
 			h.Say("In the sample of job %s, %s. Their work is being computed again.", h.id, describe(x.Wrong))
@@ -285,12 +288,10 @@ func (s *sampler) timedSample(ctx context.Context, b *budget, age time.Duration,
 
 // abandon stops a job for which only convicted volunteers are left.
 func (h *hearing) abandon(ctx context.Context, c protocol.Case) error {
-	err := h.edit(h.level, true, func(x *levelRecord) {
+	h.edit(h.level, true, func(x *levelRecord) {
 		x.Why = "Every volunteer who could finish it has been caught returning wrong results, so it was stopped. Submit it again when other volunteers have joined"
 	})
-	if err == nil {
-		_, err = h.account.Call(ctx, protocol.PurposeEndSample, protocol.EndSample{Job: h.id, Level: h.level, Reopened: c.Reopened, Certificate: protocol.Certificate{Refuted: true}})
-	}
+	_, err := h.account.Call(ctx, protocol.PurposeEndSample, protocol.EndSample{Job: h.id, Level: h.level, Reopened: c.Reopened, Certificate: protocol.Certificate{Refuted: true}})
 	return err
 }
 
@@ -344,7 +345,9 @@ func (b *background) end() {
 func (r *Referee) Follow(ctx context.Context, v protocol.JobView) (stop func()) {
 	return inBackground(ctx, func(ctx context.Context) {
 		if v.Sample != nil || v.Chain != nil && r.account.Remote.Contact().View.Samples {
-			_ = r.Serve(ctx, protocol.Scope{Job: v.Job}) // Check meets the same obstacle, and reports it
+			if err := r.Serve(ctx, protocol.Scope{Job: v.Job}); ctx.Err() == nil {
+				r.Say("This machine cannot be the referee of job %s: %v.", v.Job, err)
+			}
 			return
 		}
 		j, err := r.openJob(ctx, v)

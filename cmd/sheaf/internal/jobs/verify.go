@@ -52,6 +52,8 @@ type verifyResult struct {
 
 	Samples referee.Report `json:"samples,omitempty"` // with --sample or --bound, one for each job
 
+	Errata uint64 `json:"errata,omitempty"`
+
 	local bool // the results were computed without a cluster
 }
 
@@ -115,7 +117,7 @@ func (c *VerifyCommand) Run(a *app) error {
 		OK: err == nil, Released: report.Released, Failed: report.Failed, Errors: report.Errors,
 		Empty: report.Empty, Files: report.Files, Reduced: report.Reduced, Unreduced: report.Unreduced, Bytes: report.Bytes,
 		Checked: report.Checked, Lots: report.Lots, Waiting: report.Waiting, Problems: report.Problems, More: report.More,
-		Provisional: report.Provisional, TakenOver: report.TakenOver, TrustedSites: report.TrustedSites, Sites: report.Sites,
+		Provisional: report.Provisional, TakenOver: report.TakenOver, TrustedSites: report.TrustedSites, Sites: report.Sites, Errata: report.Errata,
 	}
 	var cluster task.ClusterID
 	if m := report.Manifest; m != nil {
@@ -153,6 +155,8 @@ func (c *VerifyCommand) conclude(a *app, r verifyResult) error {
 		}
 	case !r.OK:
 		return terminal.Told(terminal.ExitInvalid)
+	case r.Errata > 0:
+		a.Say("The files are intact, but %s turned out to be wrong. The corrections are in the errata directory.", terminal.Plural(r.Errata, "result"))
 	case !r.local && r.Released > 0:
 		a.Say("This shows that the files are intact, not that the results are right. To recompute some of them, add --sample N or --bound RATE.")
 	}
