@@ -115,6 +115,15 @@ type SampleView struct {
 	Errata      bool   `json:"with_errata,omitempty"`         // final results were corrected, so a certificate holds only with the corrections
 }
 
+// Unsampled returns the view of a job that no sample has met.
+func Unsampled(spec *task.JobSpec) SampleView {
+	v := SampleView{State: SampleUncertified, Tasks: spec.Count(0), WrongAtMost: spec.Count(0)}
+	for level := uint8(1); level < spec.Levels(); level++ {
+		v.Unchecked += spec.Count(level)
+	}
+	return v
+}
+
 // String says what the sample shows, as a clause.
 func (v SampleView) String() string {
 	text := fmt.Sprintf("certified: %s of %s tasks were recomputed and match, so at most %s (%s %%) can be wrong, at 95 %% confidence",

@@ -106,10 +106,8 @@ func sampleView(v *state.State, j *state.Job, spec *task.JobSpec) *protocol.Samp
 	if !j.Sampled() || j.Of != 0 {
 		return nil
 	}
-	out := &protocol.SampleView{State: protocol.SampleUncertified, Tasks: spec.Count(0), WrongAtMost: spec.Count(0), Round: uint8(v.Stage(j.Stages[0]).Sampling.Round)}
-	for level := uint8(1); level < spec.Levels(); level++ {
-		out.Unchecked += spec.Count(level)
-	}
+	out := new(protocol.Unsampled(spec))
+	out.Round = uint8(v.Stage(j.Stages[0]).Sampling.Round)
 	for _, id := range j.Stages {
 		st := v.Stage(id)
 		out.Errata = out.Errata || v.Trust.Errata(id) > 0

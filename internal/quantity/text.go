@@ -88,6 +88,14 @@ func Clip(s string, most int) string {
 	return strings.ToValidUTF8(s[:most-3], "") + "..."
 }
 
+// List joins names for a message. It counts those beyond most, unless that is only one.
+func List(names []string, most int) string {
+	if len(names) > most+1 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}
+
 // Printable puts spaces in place of what should not reach a terminal.
 func Printable(s string) string {
 	return strings.Map(func(c rune) rune {

@@ -6,16 +6,17 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/cpu"
 
+	"github.com/sheafgrid/sheaf/internal/cachedir"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -177,24 +178,5 @@ func (c *CodeCache) drop(key string) { _ = os.Remove(filepath.Join(c.dir, key)) 
 
 // evict drops the files used longest ago until the rest fits, what a process that was killed left unfinished included.
 func (c *CodeCache) evict() {
-	entries, err := os.ReadDir(c.dir)
-	if err != nil {
-		return
-	}
-	var files []os.FileInfo
-	size := int64(0)
-	for _, entry := range entries {
-		if info, err := entry.Info(); err == nil && info.Mode().IsRegular() {
-			files = append(files, info)
-			size += info.Size()
-		}
-	}
-	slices.SortFunc(files, func(a, b os.FileInfo) int { return a.ModTime().Compare(b.ModTime()) })
-	for _, f := range files {
-		if size <= c.limit.Load() {
-			return
-		}
-		c.drop(f.Name())
-		size -= f.Size()
-	}
+	cachedir.Prune(c.dir, "*", c.limit.Load(), math.MinInt64)
 }

@@ -189,7 +189,7 @@ func (s *sampler) sampleIfAble(ctx context.Context, b *budget, age time.Duration
 	case err != nil:
 		return levelRecord{Why: err.Error()}, nil
 	}
-	return s.timedSample(ctx, b, age, nil)
+	return s.timedSample(ctx, b, age)
 }
 
 // CheckFolder draws a new sample of each job in a fetched directory, which must have been verified.

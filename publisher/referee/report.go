@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -44,11 +43,7 @@ type Finding struct {
 }
 
 func newFinding(id task.JobID, spec *task.JobSpec) Finding {
-	f := Finding{Job: id, Spec: spec, SampleView: protocol.SampleView{State: protocol.SampleUncertified, Tasks: spec.Count(0), WrongAtMost: spec.Count(0)}}
-	for level := uint8(1); level < spec.Levels(); level++ {
-		f.Unchecked += spec.Count(level)
-	}
-	return f
+	return Finding{Job: id, Spec: spec, SampleView: protocol.Unsampled(spec)}
 }
 
 // add includes the sample of one level.
@@ -128,6 +123,7 @@ func (r Report) String() string {
 
 // describe names the tasks and the accounts behind some mismatches.
 func describe(all []Mismatch) string {
+	const most = 12
 	var tasks, accounts []string
 	failed := 0
 	for _, m := range all {
@@ -141,20 +137,12 @@ func describe(all []Mismatch) string {
 		tasks, accounts = append(tasks, name), append(accounts, m.Accounts...)
 	}
 	slices.Sort(accounts)
-	text := fmt.Sprintf("%s came out differently when recomputed on this machine (%s)", terminal.Plural(len(all), "task"), shortList(tasks))
+	text := fmt.Sprintf("%s came out differently when recomputed on this machine (%s)", terminal.Plural(len(all), "task"), quantity.List(tasks, most))
 	if failed > 0 {
 		text += fmt.Sprintf("; the cluster calls %d of them failed", failed)
 	}
 	if len(accounts) > 0 {
-		text += "; the wrong results came from " + shortList(slices.Compact(accounts))
+		text += "; the wrong results came from " + quantity.List(slices.Compact(accounts), most)
 	}
 	return text
-}
-
-func shortList(names []string) string {
-	const most = 12
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
 }

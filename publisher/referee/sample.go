@@ -34,6 +34,7 @@ type sampler struct {
 	level   uint8
 	failed  validation.Round   // how many samples have failed, as the cluster says, including other referees'
 	running singleflight.Group // so that precompute and compare share a task that is running
+	ahead   func()             // stops precompute, if that has started
 
 	claimed map[uint64]result // the cluster's results for the drawn tasks
 	below   map[uint64]result // the results that a reduction's drawn tasks read

@@ -152,8 +152,7 @@ func (h *hearing) run(ctx context.Context, r *Referee, first protocol.Case) erro
 		h.unable = h.open(ctx)
 	}
 	defer h.close()
-	var ahead *background
-	defer func() { ahead.end() }()
+	defer h.stopAhead()
 	for failures := 0; h.unable == nil || h.scope.Job.IsZero(); {
 		var c protocol.Case
 		select {
@@ -161,17 +160,16 @@ func (h *hearing) run(ctx context.Context, r *Referee, first protocol.Case) erro
 			return nil
 		case c = <-h.cases:
 		}
-		if ahead == nil && c.Sampled && !c.Complete && h.unable == nil {
-			ahead = inBackground(ctx, h.precompute)
+		if h.ahead == nil && c.Sampled && !c.Complete && h.unable == nil {
+			h.ahead = inBackground(ctx, h.precompute)
 		}
 		var err error
 		switch {
 		case len(c.Disputes) > 0:
 			err = h.settle(ctx, c)
 		case c.Sampled && c.Complete:
-			err = h.certify(ctx, c, ahead)
-			ahead.end()
-			ahead = nil
+			err = h.certify(ctx, c)
+			h.stopAhead()
 		case c.Sampled && c.Deserted >= desertedFor && !h.scope.Job.IsZero(): // otherwise nobody is waiting
 			err = h.abandon(ctx, c)
 		}
@@ -183,6 +181,13 @@ func (h *hearing) run(ctx context.Context, r *Referee, first protocol.Case) erro
 		}
 	}
 	return h.unable
+}
+
+func (h *hearing) stopAhead() {
+	if h.ahead != nil {
+		h.ahead()
+		h.ahead = nil
+	}
 }
 
 func (h *hearing) open(ctx context.Context) (err error) {
@@ -252,11 +257,11 @@ func (h *hearing) disputeBudget() uint64 {
 
 // certify samples a complete level. If the sample has wrong results, it has them replaced, unless that has been tried
 // often enough, or cannot succeed.
-func (h *hearing) certify(ctx context.Context, c protocol.Case, ahead *background) error {
+func (h *hearing) certify(ctx context.Context, c protocol.Case) error {
 	end := protocol.EndSample{Job: h.id, Level: h.level, Reopened: c.Reopened}
 	if h.unable == nil {
 		before := h.state(h.level).Suspects
-		x, err := h.timedSample(ctx, h.budget, h.age(h.view), ahead)
+		x, err := h.timedSample(ctx, h.budget, h.age(h.view))
 		if err != nil {
 			return err
 		}
@@ -278,11 +283,13 @@ func (h *hearing) certify(ctx context.Context, c protocol.Case, ahead *backgroun
 	return err
 }
 
-// timedSample is sample within a budget, unless the user is patient. It stops ahead when the time is up.
-func (s *sampler) timedSample(ctx context.Context, b *budget, age time.Duration, ahead *background) (levelRecord, error) {
+// timedSample is sample within a budget, unless the user is patient. The budget also ends the precomputing.
+func (s *sampler) timedSample(ctx context.Context, b *budget, age time.Duration) (levelRecord, error) {
 	timed, stop := b.spend(ctx, age, s.patient())
 	defer stop()
-	context.AfterFunc(timed, ahead.cancel)
+	if s.ahead != nil {
+		context.AfterFunc(timed, s.ahead)
+	}
 	return s.sample(ctx, timed)
 }
 
@@ -313,30 +320,14 @@ func (j *job) rule(ctx context.Context, level uint8, round validation.Round, rul
 	return nil
 }
 
-// background is a function that runs in its own goroutine. The methods of nil do nothing.
-type background struct {
-	stop context.CancelFunc
-	done sync.WaitGroup
-}
-
-func inBackground(ctx context.Context, fn func(context.Context)) *background {
-	b := &background{}
-	ctx, b.stop = context.WithCancel(ctx)
-	b.done.Go(func() { fn(ctx) })
-	return b
-}
-
-func (b *background) cancel() {
-	if b != nil {
-		b.stop()
-	}
-}
-
-// end cancels the function, and waits until it has returned.
-func (b *background) end() {
-	if b != nil {
-		b.stop()
-		b.done.Wait()
+// inBackground runs fn in its own goroutine. stop cancels it, waits until it has returned, and may be called again.
+func inBackground(ctx context.Context, fn func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var done sync.WaitGroup
+	done.Go(func() { fn(ctx) })
+	return func() {
+		cancel()
+		done.Wait()
 	}
 }
 
@@ -358,5 +349,5 @@ func (r *Referee) Follow(ctx context.Context, v protocol.JobView) (stop func()) 
 		if j.prepare(ctx, 0) == nil {
 			(&sampler{job: j}).precompute(ctx)
 		}
-	}).end
+	})
 }

@@ -178,11 +178,7 @@ func (r *reader) finish() *Spec {
 
 // Summarize joins names for a message, and shortens a long list.
 func Summarize(names []string) string {
-	const most = 8
-	if len(names) > most+1 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
+	return quantity.List(names, 8)
 }
 
 // quote prepares a part of a file for an error message.

@@ -2,13 +2,12 @@ package jobs
 
 import (
 	"cmp"
-	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -230,8 +229,5 @@ func showReused(a *app, steps []protocol.StepView) {
 }
 
 func shortList(names []string) string {
-	if len(names) > maxListed {
-		names = append(names[:maxListed:maxListed], fmt.Sprintf("and %d more", len(names)-maxListed))
-	}
-	return terminal.Printable(strings.Join(names, ", "))
+	return terminal.Printable(quantity.List(names, maxListed))
 }
