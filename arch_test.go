@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/lab/wine"
@@ -41,7 +42,7 @@ var below = map[string][]string{
 // folder is the one that a package belongs to. The laboratory stands apart:
 // nothing of the product needs it.
 func folder(pkg string) string {
-	if strings.HasPrefix(pkg, "internal/lab") {
+	if strings.HasPrefix(pkg, "internal/lab") || pkg == "internal/gpu/gputest" {
 		return "internal/lab"
 	}
 	top, _, _ := strings.Cut(pkg, "/")
@@ -80,16 +81,20 @@ var confined = map[string][]string{
 	"github.com/google/jsonschema-go":   {}, // tests alone
 	"mvdan.cc/sh/v3":                    {"publisher/slurm", "publisher/environment/layers"},
 	"aead.dev/minisign":                 {"client/update", "deploy/release", "internal/download"},
-	"net/http":                          {"client/control", "client/page", "client/update", "client/power", "internal/carbon/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "coordinator/site", "coordinator/uploads", "coordinator/members", "internal/lab/coordinatortest", "internal/lab/bench", "internal/lab/sybil", "internal/lab/processes", "internal/remote", "internal/remote/http", "internal/tab", "internal/lab/tabtest", "storage/mirror", "storage/parts", "storage/s3", "internal/gate", "coordinator/boinc", "cmd/sheaf/internal/operator", "internal/publiclog", "publisher/environment/tools"},
+	"net/http":                          {"internal/lab/s3test", "client/control", "client/page", "client/update", "client/power", "internal/carbon/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "coordinator/site", "coordinator/uploads", "coordinator/members", "internal/lab/coordinatortest", "internal/lab/bench", "internal/lab/sybil", "internal/lab/processes", "internal/remote", "internal/remote/http", "internal/tab", "internal/lab/tabtest", "storage/mirror", "storage/parts", "storage/s3", "internal/gate", "coordinator/boinc", "cmd/sheaf/internal/operator", "internal/publiclog", "publisher/environment/tools"},
 }
+
+var listImports = sync.OnceValues(func() ([]byte, error) {
+	cmd := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, "./...")
+	cmd.Stderr = os.Stderr
+	return cmd.Output()
+})
 
 // imports lists what each package imports, outside of its tests.
 func imports(t *testing.T) map[string][]string {
 	t.Helper()
 	wine.Lacks(t, "the go command")
-	cmd := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, "./...")
-	cmd.Stderr = os.Stderr
-	out, err := cmd.Output()
+	out, err := listImports()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,6 +130,21 @@ func TestImportsGoDown(t *testing.T) {
 			}
 			if to := folder(local(path)); to != from && !slices.Contains(allowed, to) {
 				t.Errorf("%s imports %s, and %s may not import %s: declare a small interface where it is used", pkg, local(path), from, to)
+			}
+		}
+	}
+}
+
+// The publisher's library is large and changes often, so a node must not depend on it, even indirectly.
+func TestANodeDoesNotImportThePublisher(t *testing.T) {
+	all := imports(t)
+	reached := []string{"coordinator"}
+	for i := 0; i < len(reached); i++ {
+		for _, path := range all[reached[i]] {
+			if local(path) == "publisher" {
+				t.Errorf("%s is part of a node, and imports publisher", reached[i])
+			} else if !slices.Contains(reached, local(path)) {
+				reached = append(reached, local(path))
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/sheafgrid/sheaf/internal/hashing"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -269,7 +270,7 @@ func sameRoot(what string, stated, got task.Digest) error {
 // hashRange is the digest of a part of a file. A part that ends early is io.ErrUnexpectedEOF.
 func hashRange(ctx context.Context, r io.ReaderAt, offset, size int64) (task.Digest, error) {
 	sum := hashing.New()
-	n, err := io.CopyBuffer(sum, contextReader{ctx, io.NewSectionReader(r, offset, size)}, make([]byte, min(copyBuffer, max(1, size))))
+	n, err := io.CopyBuffer(sum, pace.Interruptible(ctx, io.NewSectionReader(r, offset, size)), make([]byte, min(copyBuffer, max(1, size))))
 	if err == nil && n != size {
 		err = io.ErrUnexpectedEOF
 	}

@@ -12,8 +12,10 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/textfile"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
 // maxHeader bounds the header of a list, in bytes: every task has a copy.
@@ -126,7 +128,7 @@ func (l *list) countTasks(f io.ReaderAt) error {
 			return nil // if it has too many after all, they are found as it is cut
 		}
 		if lines > most {
-			return tooManyTasks(math.Ceil(all / task.MaxLineTasks))
+			return indexing.TooManyTasks(math.Ceil(all / task.MaxLineTasks))
 		}
 	}
 	return nil
@@ -286,13 +288,13 @@ func (t *listText) Close() error { return t.file.Close() }
 // is made anew from its part of the text when it is uploaded.
 func (l *list) blobs(ctx context.Context, count counter) (x *LineIndex, all []Blob, notes []string, err error) {
 	var pages []Blob
-	text := l.reader(io.TeeReader(contextReader{ctx, io.NewSectionReader(l.file, l.begin, l.size())}, count), listMark{file: l.begin})
+	text := l.reader(io.TeeReader(pace.Interruptible(ctx, io.NewSectionReader(l.file, l.begin, l.size())), count), listMark{file: l.begin})
 	text.notes = &listNotes{header: uint64(l.lines), perTask: uint64(l.perTask)}
 	if len(l.header) > 0 {
 		text.notes.add(l.header)
 	}
-	indexer := newLineIndexer(l.perTask+l.lines, 0, func(page []byte) error {
-		first, last := page[:16], page[len(page)-lineEntrySize:]
+	indexer := indexing.NewIndexer(l.perTask+l.lines, 0, func(page []byte) error {
+		first, last := page[:16], page[len(page)-indexing.EntrySize:]
 		from := int64(binary.BigEndian.Uint64(first))
 		to := int64(binary.BigEndian.Uint64(last) + binary.BigEndian.Uint64(last[8:]))
 		p := linePage{list: l, from: from, to: to, digest: task.Sum(page)}
@@ -301,11 +303,12 @@ func (l *list) blobs(ctx context.Context, count counter) (x *LineIndex, all []Bl
 		})
 		return nil
 	})
-	indexer.header, indexer.expect = l.lines, l.size()
-	x, err = indexer.index(ctx, text)
+	indexer.Header, indexer.Expect = l.lines, l.size()
+	made, err := indexer.Index(ctx, text)
 	if err != nil {
 		return nil, nil, nil, err
 	}
+	x = (*LineIndex)(made)
 	if text.at.file != l.end {
 		return nil, nil, nil, fmt.Errorf("%w: it was originally %d bytes", ErrFileChanged, l.local.size)
 	}
@@ -332,16 +335,16 @@ func (p linePage) open(ctx context.Context) (io.ReadCloser, error) {
 	}
 	defer f.Close()
 	var page []byte
-	x := newLineIndexer(p.list.perTask+p.list.lines, uint64(p.from), func(b []byte) error {
+	x := indexing.NewIndexer(p.list.perTask+p.list.lines, uint64(p.from), func(b []byte) error {
 		page = bytes.Clone(b)
 		return nil
 	})
 	text, err := p.list.from(f, p.from)
 	if err == nil {
-		_, err = io.CopyBuffer(x, contextReader{ctx, io.LimitReader(text, p.to-p.from)}, make([]byte, copyBuffer))
+		_, err = io.CopyBuffer(x, pace.Interruptible(ctx, io.LimitReader(text, p.to-p.from)), make([]byte, copyBuffer))
 	}
 	if err == nil {
-		err = x.finish()
+		err = x.Finish()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)

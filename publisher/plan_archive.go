@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/inputarchive"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -120,7 +121,7 @@ func (f *JobFile) archive(ctx context.Context, inputs []InputFile, count counter
 	}
 	_, _ = to.Write(a.index) // these writers never fail
 	contents := io.NewSectionReader(&a, int64(len(a.index)), size-int64(len(a.index)))
-	if _, err := io.CopyBuffer(io.MultiWriter(to, count), contextReader{ctx, contents}, make([]byte, copyBuffer)); err != nil {
+	if _, err := io.CopyBuffer(io.MultiWriter(to, count), pace.Interruptible(ctx, contents), make([]byte, copyBuffer)); err != nil {
 		return hashed{}, err
 	}
 	var source io.ReaderAt = &a

@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/native"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -205,7 +206,7 @@ func fileBlob(ctx context.Context, what, path string, limit int64, count counter
 	}
 	defer f.Close()
 	sum, pieces := hashing.New(), task.PieceLister{}
-	n, err := io.CopyBuffer(io.MultiWriter(sum, &pieces, count), io.LimitReader(contextReader{ctx, f}, local.size+1), make([]byte, copyBuffer))
+	n, err := io.CopyBuffer(io.MultiWriter(sum, &pieces, count), io.LimitReader(pace.Interruptible(ctx, f), local.size+1), make([]byte, copyBuffer))
 	if err != nil {
 		return Blob{}, nil, err
 	}
@@ -217,18 +218,8 @@ func fileBlob(ctx context.Context, what, path string, limit int64, count counter
 	}}, pieces.List(), nil
 }
 
-// contextReader ends a long copy when its context does.
-type contextReader struct {
-	ctx context.Context
-	r   io.Reader
-}
-
-func (c contextReader) Read(b []byte) (int, error) {
-	if err := c.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return c.r.Read(b)
-}
+// copyBuffer is how much of a file is in memory at a time, in bytes.
+const copyBuffer = 256 << 10
 
 // counter is a writer that is only told how many bytes pass.
 type counter func(int)

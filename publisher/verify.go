@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/hashing"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -180,7 +181,7 @@ func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck
 	}
 	defer f.Close()
 	sum := hashing.New()
-	in := io.TeeReader(contextReader{ctx, f}, sum)
+	in := io.TeeReader(pace.Interruptible(ctx, f), sum)
 	t, err = tallyResults(in, l.Tasks, func(r *ResultLine) error {
 		if e != nil {
 			e.result(r)

@@ -13,10 +13,10 @@ import (
 	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
+	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
 const maxIndexBytes = 8 << 20 // limits an index's list of pages, and each page
@@ -219,7 +219,7 @@ func (j *submission) checkPieces(in task.Input, file storage.Blob) error {
 	if err != nil {
 		return err
 	}
-	return unfit(in.Path, "its piece list", publisher.CheckPieces(j.ctx, list, io.NewSectionReader(file, 0, file.Size()), in.Size))
+	return unfit(in.Path, "its piece list", indexing.CheckPieces(j.ctx, list, io.NewSectionReader(file, 0, file.Size()), in.Size))
 }
 
 // checkLines compares the file with its index, which must cover each line once.
@@ -240,7 +240,7 @@ func (j *submission) checkLines() error {
 	if err != nil {
 		return err
 	}
-	return unfit(l.Path, "its index", publisher.CheckLineIndex(j.ctx, l, io.NewSectionReader(file, 0, file.Size()), page))
+	return unfit(l.Path, "its index", indexing.CheckLines(j.ctx, l, io.NewSectionReader(file, 0, file.Size()), page))
 }
 
 // checkTable reads all rows, to make sure that every task can be created.
