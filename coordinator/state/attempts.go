@@ -32,7 +32,7 @@ func (s *Attempts) take(a Attempt) (slot uint32) {
 		s.grow()
 	}
 	s.free.Put(i, false)
-	s.Refill(i)
+	pages.Refill(&s.Table, i)
 	*s.Edit(i) = a
 	return i
 }
@@ -40,7 +40,7 @@ func (s *Attempts) take(a Attempt) (slot uint32) {
 // grow makes a page of free slots. Slot 0 is none.
 func (s *Attempts) grow() {
 	first := s.Len()
-	s.AddPage()
+	pages.AddPage(&s.Table)
 	for i := max(1, first); i < s.Len(); i++ {
 		s.free.Put(i, true)
 	}
@@ -55,9 +55,9 @@ func (s *Attempts) putBack(slot uint32) {
 	if !s.free.Full(first, first+pages.Size) {
 		return
 	}
-	s.Drop(first, first+pages.Size)
+	pages.Drop(&s.Table, first, first+pages.Size)
 	before := s.Len()
-	s.Trim()
+	pages.Trim(&s.Table)
 	for i := s.Len(); i < before; i++ {
 		s.free.Put(i, false) // beyond the end, slots are made anew
 	}
@@ -256,13 +256,13 @@ func (s *Work) extend(stage task.StageID, i uint64) {
 	tables := s.tasks[stage]
 	for st.Cursor <= i {
 		if st.Cursor%ChunkTasks == 0 {
-			tables.chunks.Append(Chunk{})
+			pages.Append(&tables.chunks, Chunk{})
 		}
 		if st.Bound != 0 {
 			s.trust.addAudit(stage)
 		}
 		t := Task{Want: replicate}
-		tables.tasks.Append(t)
+		pages.Append(&tables.tasks, t)
 		s.indexTask(stage, st.Cursor, &t)
 		st.Cursor++
 		if st.Cursor%ChunkTasks == 0 || st.Cursor == st.Count {

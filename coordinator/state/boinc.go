@@ -175,7 +175,7 @@ func (s *Boinc) turnDay() {
 // adopt notes a new host, if its account is one of these.
 func (s *Boinc) adopt(account task.AccountID, host task.HostID) {
 	if _, ok := s.placeOf[account]; ok {
-		s.hostsOf[account] = append(s.hostsOf[account], s.hosts.Append(BoincHost{Host: host, Day: s.today()}))
+		s.hostsOf[account] = append(s.hostsOf[account], pages.Append(&s.hosts, BoincHost{Host: host, Day: s.today()}))
 	}
 }
 

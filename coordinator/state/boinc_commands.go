@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -63,7 +64,7 @@ func (s *Boinc) create(c *CreateBoincAccount) Answer {
 		return badConsent()
 	}
 	id := s.registry.account(c.Key, c.Name)
-	place := s.accounts.Append(BoincAccount{
+	place := pages.Append(&s.accounts, BoincAccount{
 		Account: id, Login: c.Login, Allow: slices.Clone(c.Consent.Allow), Asked: c.Consent.Asked, CrossProject: c.CrossProject, Public: c.Public,
 	})
 	s.placeOf[id], s.byEmail[c.Login.Email] = place, place

@@ -156,9 +156,9 @@ func (c *SubmitChain) apply(s *State) Answer {
 
 // add records a new chain and its steps.
 func (s *Chains) add(chain Chain, steps []task.Step) {
-	number := s.chains.Append(chain)
+	number := pages.Append(&s.chains, chain)
 	for i := range steps {
-		s.steps.Append(Step{Chain: number, Spec: wire.Marshal(&steps[i])})
+		pages.Append(&s.steps, Step{Chain: number, Spec: wire.Marshal(&steps[i])})
 	}
 	s.indexChain(number, steps)
 }
@@ -226,7 +226,7 @@ func (s *Chains) beginRound(c *BeginRound) {
 		job.Terms = s.shares.agree(&job, spec, &SubmitJob{})
 		round.Job = s.work.addJob(job, spec, spec.Split.Index())
 	}
-	s.indexRound(s.rounds.Append(round))
+	s.indexRound(pages.Append(&s.rounds, round))
 }
 
 func (s *Chains) indexRound(place uint32) {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -13,11 +14,11 @@ import (
 func BenchmarkConcentration(b *testing.B) {
 	s := New()
 	for range 300_000 {
-		s.Registry.accounts.Append(Account{})
+		pages.Append(&s.Registry.accounts, Account{})
 	}
 	regions := []task.Region{"", "DE", "DE-BY", "FR", "US-CAL-CISO", "GB", "SE", "IN", "BR", "JP"}
 	for i := range 1_000_000 {
-		s.Registry.hosts.Append(Host{
+		pages.Append(&s.Registry.hosts, Host{
 			Account: task.AccountID(1 + i*7919%300_000), Seen: 1, Valid: uint64(i), Earned: int64(i),
 			Facts: protocol.HostFacts{Region: regions[i%len(regions)]},
 		})

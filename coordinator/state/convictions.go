@@ -78,7 +78,7 @@ func (s *convictions) Convicted(host task.HostID) *Conviction {
 	return s.since(convictionKey{account: s.registry.hosts.At(host).Account}, s.cluster.Now)
 }
 
-func (s *convictions) record(c Conviction) { s.index(s.table.Append(c)) }
+func (s *convictions) record(c Conviction) { s.index(pages.Append(&s.table, c)) }
 
 // countWrong counts a result that a referee has proved wrong against its host.
 func (s *Registry) countWrong(host task.HostID) { s.hosts.Edit(host).Wrong++ }

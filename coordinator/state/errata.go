@@ -3,6 +3,7 @@ package state
 import (
 	"slices"
 
+	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -175,7 +176,7 @@ func (s *reviser) correct(stage task.StageID, exam task.JobNumber, exams []Exam,
 		if known := s.correction(stage, e.Index); known != nil && known.Now == now {
 			continue
 		}
-		s.indexErratum(s.errata.Append(Correction{Stage: stage, Index: e.Index, Exam: exam, Task: uint64(k), Now: now}))
+		s.indexErratum(pages.Append(&s.errata, Correction{Stage: stage, Index: e.Index, Exam: exam, Task: uint64(k), Now: now}))
 		if j := s.work.jobs.At(st.Job); int(st.Level)+1 < len(j.Stages) {
 			s.work.setRevised(j.Stages[st.Level+1], 0) // what was made of it is to be made anew
 		}

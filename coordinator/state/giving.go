@@ -86,7 +86,7 @@ func (s *Giving) count(h *Host, project task.ProjectID, given protocol.Given) {
 	}
 	month := monthOf(s.cluster.Now)
 	for s.accounts.Len() <= h.Account {
-		s.accounts.Append(Gifts{})
+		pages.Append(&s.accounts, Gifts{})
 	}
 	s.accounts.Edit(h.Account).add(month, project, given)
 	id := s.ensureLender(h)
@@ -109,9 +109,9 @@ func (s *Giving) ensureLender(h *Host) LenderID {
 		return id
 	}
 	if s.lenders.Len() == 0 {
-		s.lenders.Append(Lender{})
+		pages.Append(&s.lenders, Lender{})
 	}
-	id = s.lenders.Append(Lender{Key: h.Lender.Key, Name: h.Lender.Name, IntroducedBy: h.Account})
+	id = pages.Append(&s.lenders, Lender{Key: h.Lender.Key, Name: h.Lender.Name, IntroducedBy: h.Account})
 	s.indexLender(id, s.lenders.At(id))
 	return id
 }

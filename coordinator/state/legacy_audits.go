@@ -1,8 +1,7 @@
 package state
 
 import (
-	"slices"
-
+	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
@@ -24,7 +23,7 @@ func (s *auditor) editBound(stage task.StageID) *Bound {
 
 // addBound creates the record of a new stage's bound, and returns its index.
 func (s *auditor) addBound(stage task.StageID, tasks uint64) uint32 {
-	return s.bounds.Append(Bound{Stage: stage, Steering: validation.NewSteering(), Lowest: noRates(), Step: steps(tasks)})
+	return pages.Append(&s.bounds, Bound{Stage: stage, Steering: validation.NewSteering(), Lowest: noRates(), Step: steps(tasks)})
 }
 
 // Audit returns how a task of a stage with a bound is checked, as long as there is a record of it.
@@ -47,12 +46,12 @@ func (s *auditor) editAudit(stage task.StageID, i uint64) *Audit {
 }
 
 // addAudit creates the audit of a stage's next task.
-func (s *auditor) addAudit(stage task.StageID) { s.work.tasks[stage].audits.Append(Audit{}) }
+func (s *auditor) addAudit(stage task.StageID) { pages.Append(&s.work.tasks[stage].audits, Audit{}) }
 
 // forgetAudits drops the audits, if there are any, of the sealed tasks from ≤ i < to.
 func (s *auditor) forgetAudits(stage task.StageID, from, to uint64) {
 	audits := &s.work.tasks[stage].audits
-	audits.Drop(from, min(to, audits.Len()))
+	pages.Drop(audits, from, min(to, audits.Len()))
 }
 
 // exempt settles a reused result without a random draw. The estimate of wrong results covers only the other tasks.
@@ -60,11 +59,4 @@ func (s *auditor) exempt(stage task.StageID, i uint64) {
 	if s.HasBound(stage) {
 		s.editAudit(stage, i).Settled = true
 	}
-}
-
-// CheckedLeast reports whether the results of a host with such a tenure are drawn for a check as rarely as those of any
-// other, at a stage with a bound.
-func (s *auditor) CheckedLeast(stage task.StageID, tenure uint32) bool {
-	rates := &s.boundOf(stage).Steering.Rates
-	return rates[validation.StratumOf(tenure)] == slices.Min(rates[:])
 }

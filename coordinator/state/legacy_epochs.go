@@ -62,7 +62,7 @@ func (s *Epochs) Told(epoch uint64) (entry uint64, ok bool) {
 // begin begins the next epoch. The hash of its key is public already, and that of the one after it is published now: so
 // each was fixed before anybody could know what will be drawn with it.
 func (s *Epochs) begin() {
-	s.cluster.Epoch = s.table.Append(Epoch{Began: s.cluster.Now})
+	s.cluster.Epoch = pages.Append(&s.table, Epoch{Began: s.cluster.Now})
 	s.drawn = nil
 	s.announce(s.cluster.Epoch+1, false)
 }
@@ -117,7 +117,7 @@ func (s *Epochs) announce(epoch uint32, whole bool) {
 // of the next, whose hash is public: nothing is drawn with them any more. What was drawn is told in its time.
 func (s *Epochs) renew(secret []byte) {
 	present := s.cluster.Epoch
-	s.table.Append(Epoch{Began: s.cluster.Now})
+	pages.Append(&s.table, Epoch{Began: s.cluster.Now})
 	for i := range s.table.From(1) {
 		if s.table.At(i).Told == 0 {
 			s.table.Edit(i).Key = s.Key(i)

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
@@ -116,7 +117,7 @@ func (s *reputation) live(host task.HostID, version task.VersionID) uint32 {
 }
 
 func (s *reputation) beginLife(l Life) uint32 {
-	place := s.lives.Append(l)
+	place := pages.Append(&s.lives, l)
 	s.present[lifeKey{l.Host, l.Version}] = place
 	return place
 }

@@ -3,6 +3,7 @@ package state
 import (
 	"slices"
 
+	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
@@ -158,7 +159,7 @@ func (s *auditor) caseOf(stage task.StageID, life uint32) *Case {
 	cases, key := &s.work.tasks[stage].cases, caseKey{stage, life}
 	place, ok := s.caseAt[key]
 	if !ok {
-		place = cases.Append(Case{Life: life})
+		place = pages.Append(cases, Case{Life: life})
 		s.caseAt[key] = place
 	}
 	return cases.Edit(place)

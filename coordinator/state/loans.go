@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -53,7 +54,7 @@ func (s *Giving) openLoan(borrower protocol.ClusterRef) {
 			began = min(began, l.Began)
 		}
 	}
-	s.loans.Append(Loan{Borrower: borrower, Began: began})
+	pages.Append(&s.loans, Loan{Borrower: borrower, Began: began})
 }
 
 // renew replaces the loans after a restore, because partners count from zero for this cluster's new key.

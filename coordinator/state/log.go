@@ -28,7 +28,7 @@ type Bundled struct {
 // add adds an entry to the public log. It cannot be taken back.
 func (s *Log) add(a protocol.Announcement) {
 	text := protocol.EncodeAnnouncement(s.cluster.Now, a)
-	s.entries.Append(text)
+	pages.Append(&s.entries, text)
 	s.tree.Add(text)
 }
 
@@ -107,8 +107,8 @@ func (s *Log) bundle(c *Bundle) {
 	from, to := s.bundled(), s.bundled()+protocol.BundleEntries
 	var tree task.Tree
 	s.Entries(from, to, tree.Add)
-	s.bundles.Append(Bundled{Digest: c.Digest, Root: tree.Root()})
-	s.entries.Drop(from, to)
+	pages.Append(&s.bundles, Bundled{Digest: c.Digest, Root: tree.Root()})
+	pages.Drop(&s.entries, from, to)
 }
 
 // FullBundle is the next bundle that may leave the state, and its number.
@@ -149,7 +149,7 @@ func (s *Log) Bundles(from, to uint64, fn func(*Bundled)) uint64 {
 // restored puts the entries behind those in bundles: a snapshot has the bundles first, and perhaps no entry.
 func (l *Log) restored() {
 	if l.entries.Len() == 0 {
-		l.entries.Skip(l.bundled())
+		pages.Skip(&l.entries, l.bundled())
 	}
 }
 

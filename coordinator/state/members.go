@@ -63,7 +63,7 @@ func (s *Members) set(c *SetMember) Answer {
 	}
 	i, ok := s.byNode[c.Member.Node]
 	if !ok {
-		i = s.table.Append(Member{})
+		i = pages.Append(&s.table, Member{})
 		s.byNode[c.Member.Node] = i
 	}
 	*s.table.Edit(i) = c.Member

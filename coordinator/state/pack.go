@@ -240,7 +240,7 @@ func unpackPage[K pages.Key, V any](payload []byte, t *pages.Table[K, V], length
 	if err := wire.Unmarshal(payload, &in); err != nil {
 		return err
 	}
-	records, err := t.NextPage(in.First, in.Count, length)
+	records, err := pages.NextPage(t, in.First, in.Count, length)
 	if err != nil {
 		return fmt.Errorf("%w: %w", err, wire.ErrMalformed)
 	}

@@ -111,7 +111,7 @@ func (c *Enrol) apply(s *State) Answer {
 
 // addHost records a new host. A referee joins those that its project's disputes wait for.
 func (s *Registry) addHost(c *Enrol, account task.AccountID, referee task.ProjectID) task.HostID {
-	id := s.hosts.Append(Host{
+	id := pages.Append(&s.hosts, Host{
 		Key: c.Request.Key, Account: account, Name: c.HostName,
 		Created: s.cluster.Now, Seen: s.cluster.Now, Leapt: s.leapt(), Facts: c.Facts, Referee: referee,
 	})
@@ -162,7 +162,7 @@ func (s *Registry) account(key task.Key, name string) task.AccountID {
 		}
 		return id
 	}
-	id := s.accounts.Append(Account{Key: key, Name: cmp.Or(name, nameless(key)), Created: s.cluster.Now})
+	id := pages.Append(&s.accounts, Account{Key: key, Name: cmp.Or(name, nameless(key)), Created: s.cluster.Now})
 	s.accountOf[key] = id
 	return id
 }
@@ -260,7 +260,7 @@ func (s *Registry) createProject(c *CreateProject) Answer {
 		return refuse(protocol.CodeConflict, "key %s is a host's; a project belongs to an account, which has a key of its own", c.Request.Key)
 	}
 	owner := s.account(c.Request.Key, c.AccountName)
-	id := s.projects.Append(Project{
+	id := pages.Append(&s.projects, Project{
 		Name: c.Name, Description: c.Description, Owner: owner, Created: s.cluster.Now,
 	})
 	s.projectOf[c.Name] = id
@@ -303,10 +303,10 @@ func (s *Registry) publish(c *Publish) Answer {
 		return Answer{Existed: true}
 	}
 	if !ok {
-		app = s.apps.Append(App{Project: project, Name: c.App})
+		app = pages.Append(&s.apps, App{Project: project, Name: c.App})
 		s.appOf[appKey] = app
 	}
-	s.versionOf[versionKey] = s.versions.Append(Version{
+	s.versionOf[versionKey] = pages.Append(&s.versions, Version{
 		App: app, Program: c.Program, Meter: c.Meter, Signature: c.Signature, Published: s.cluster.Now,
 	})
 	s.log.add(&protocol.AnnouncedVersion{

@@ -179,7 +179,7 @@ func (s *Work) releaseEarly(stage task.StageID, chunk uint64) {
 		}
 	}
 	o.Hashes = task.Prune(size, o.Late, s.leaves(stage, chunk))
-	tables.chunks.Edit(chunk).Overflow = s.overflow.Append(o)
+	tables.chunks.Edit(chunk).Overflow = pages.Append(&s.overflow, o)
 	s.releaseTasks(stage, chunk, o.isEarly)
 	s.index[stage].early += size - uint64(len(o.Late))
 	s.indexChunk(stage, chunk)

@@ -63,7 +63,7 @@ func skipSealed(w *Work) {
 
 func skipTo[V any](t *pages.Table[uint64, V], cursor uint64) {
 	if t.Len() < cursor && cursor <= task.MaxTasks && t.Len()%pages.Size == 0 {
-		t.Skip(cursor)
+		pages.Skip(t, cursor)
 	}
 }
 
@@ -170,7 +170,7 @@ func readPage[K pages.Key, V any](payload []byte, t *pages.Table[K, V]) error {
 	if err := wire.Unmarshal(payload, &in); err != nil {
 		return err
 	}
-	records, err := t.NextPage(in.First, uint64(len(in.Records)), uint64(t.Len())+pages.Size)
+	records, err := pages.NextPage(t, in.First, uint64(len(in.Records)), uint64(t.Len())+pages.Size)
 	if err != nil {
 		return fmt.Errorf("%w: %w", err, wire.ErrMalformed)
 	}

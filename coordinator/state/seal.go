@@ -67,7 +67,7 @@ func (s *Work) seal(c *Seal) {
 		s.indexChunk(stage, c.Chunk)
 		return
 	}
-	tasks.Drop(from, to)
+	pages.Drop(tasks, from, to)
 	s.trust.forgetAudits(stage, from, to)
 	if o != nil {
 		x.earlySealed -= to - from - uint64(len(o.Late))
@@ -96,7 +96,7 @@ func (s *taskTable) dropAround(tasks *pages.Table[uint64, Task], o *Overflowed, 
 	for page := from; page < to; page += pages.Size {
 		end := min(page+pages.Size, to)
 		if !o.anyLate(page, end) {
-			tasks.Drop(page, end)
+			pages.Drop(tasks, page, end)
 			continue
 		}
 		for i := page; i < end; i++ {

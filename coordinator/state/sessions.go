@@ -116,7 +116,7 @@ func (s *Sessions) place() uint32 {
 		s.free.Put(i, false)
 		return i
 	}
-	return s.table.Append(Session{})
+	return pages.Append(&s.table, Session{})
 }
 
 // ForgetSessions drops sessions not used since Before, and those of hosts that have ended.

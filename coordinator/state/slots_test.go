@@ -94,7 +94,7 @@ func TestSlotsComeAndGo(t *testing.T) {
 
 // pagesOf is how many pages of attempts there are.
 func pagesOf(s *State) (n int) {
-	for range s.Work.attempts.Pages() {
+	for range pages.Pages(&s.Work.attempts.Table) {
 		n++
 	}
 	return n

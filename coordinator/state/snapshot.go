@@ -157,12 +157,14 @@ func packed[V any](t *pages.Table[uint32, V], pack func([]byte, *V) []byte, unpa
 	return storedTable[uint32, V]{Table: t, pack: pack, unpack: unpack, most: most}
 }
 
-func (t storedTable[K, V]) freeze(from stored) { *t.Table = from.(storedTable[K, V]).Freeze() }
-func (t storedTable[K, V]) missing() bool      { return t.reserved && t.Len() == 0 }
+func (t storedTable[K, V]) freeze(from stored) {
+	*t.Table = pages.Freeze(from.(storedTable[K, V]).Table)
+}
+func (t storedTable[K, V]) missing() bool { return t.reserved && t.Len() == 0 }
 
 func (t storedTable[K, V]) begin() {
 	if t.reserved {
-		t.Append(*new(V))
+		pages.Append(t.Table, *new(V))
 	}
 }
 
@@ -284,7 +286,7 @@ func (s *State) writeAudits(w io.Writer) error {
 }
 
 func writeTable[K pages.Key, V any](w io.Writer, section uint16, stage task.StageID, t *pages.Table[K, V]) error {
-	for first, records := range t.Pages() {
+	for first, records := range pages.Pages(t) {
 		page := pageSection[V]{Stage: stage, First: uint64(first), Records: records}
 		if err := wire.WriteFrame(w, section, wire.Marshal(page)); err != nil {
 			return err
@@ -296,7 +298,7 @@ func writeTable[K pages.Key, V any](w io.Writer, section uint16, stage task.Stag
 // writePacked writes a table whose records are packed by hand.
 func writePacked[K pages.Key, V any](w io.Writer, section uint16, stage task.StageID, t *pages.Table[K, V], pack func([]byte, *V) []byte) error {
 	var packed []byte
-	for first, records := range t.Pages() {
+	for first, records := range pages.Pages(t) {
 		packed = packed[:0]
 		for i := range records {
 			packed = pack(packed, &records[i])

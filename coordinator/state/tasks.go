@@ -61,7 +61,7 @@ func newStageTables(copies *pages.Copies) *stageTables {
 }
 
 func (t *stageTables) freeze() *stageTables {
-	return &stageTables{tasks: t.tasks.Freeze(), chunks: t.chunks.Freeze(), audits: t.audits.Freeze(), cases: t.cases.Freeze()}
+	return &stageTables{tasks: pages.Freeze(&t.tasks), chunks: pages.Freeze(&t.chunks), audits: pages.Freeze(&t.audits), cases: pages.Freeze(&t.cases)}
 }
 
 // addHost makes space for the attempts of a host that has just enrolled.

@@ -218,7 +218,7 @@ func (s *Work) addJob(job Job, spec *task.JobSpec, index task.Digest) task.JobNu
 	if job.Of != 0 && !s.sampled(job.Of) { // an old job's examinations keep the old rules too
 		job.Rules = min(job.Rules, sampledSince-1)
 	}
-	number := s.jobs.Append(job)
+	number := pages.Append(&s.jobs, job)
 	s.numbers[job.ID] = number
 	s.specs = append(s.specs, spec)
 	s.active = append(s.active, number)
@@ -228,7 +228,7 @@ func (s *Work) addJob(job Job, spec *task.JobSpec, index task.Digest) task.JobNu
 
 func (s *Work) addStage(number task.JobNumber, level uint8, index task.Digest) {
 	spec := s.specs[number]
-	id := s.stages.Append(Stage{Job: number, Level: level, Count: spec.Count(level), Index: index})
+	id := pages.Append(&s.stages, Stage{Job: number, Level: level, Count: spec.Count(level), Index: index})
 	if spec.CheckOf(level).Bound > 0 && !s.sampled(id) {
 		s.stages.Edit(id).Bound = s.trust.addBound(id, spec.Count(level))
 	}

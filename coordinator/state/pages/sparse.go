@@ -23,9 +23,9 @@ func (t *Sparse[K, V]) Set(i K, v V) {
 		return
 	}
 	if end := (i/Size + 1) * Size; t.Len() < end {
-		t.Skip(end)
+		Skip(&t.Table, end)
 	}
-	t.Refill(i)
+	Refill(&t.Table, i)
 	*t.Edit(i) = v
 }
 
@@ -39,8 +39,8 @@ func (t *Sparse[K, V]) Forget(i K) {
 	if t.anyOn(first) {
 		return
 	}
-	t.Drop(first, first+Size)
-	t.Trim()
+	Drop(&t.Table, first, first+Size)
+	Trim(&t.Table)
 }
 
 // anyOn reports whether there is something on the page that begins with a place.
@@ -59,7 +59,7 @@ func SparseFits[K Key, V comparable, R any](t *Sparse[K, V], of *Table[K, R], ma
 	if t.length%Size != 0 || t.length > of.length {
 		return errors.New("the sparse table extends beyond its parent table")
 	}
-	for first := range t.Pages() {
+	for first := range Pages(&t.Table) {
 		if !t.anyOn(first) {
 			return fmt.Errorf("the page for records starting at %d exists but is empty", first)
 		}

@@ -39,7 +39,7 @@ func TestSparseTakesPagesWhereTheyAre(t *testing.T) {
 			}
 		}
 		copies.Begin()
-		frozen := Sparse[uint64, byte]{x.Freeze()}
+		frozen := Sparse[uint64, byte]{Freeze(&x.Table)}
 		check(&frozen)
 		for i := range uint64(20 * Size) {
 			if there[i] != 0 && rnd.IntN(4) == 0 {

@@ -18,6 +18,9 @@ type Key interface{ ~uint32 | ~uint64 }
 
 // Table is a growing array of records in pages. A frozen copy of it shares the pages; a page is copied when it is first
 // changed after a freeze. Whole pages can be dropped again; the numbers of the records after them stay.
+//
+// Operations on whole pages are functions. Go compiles every method of every table again in each package that imports the
+// state, which would take most of those packages' build time.
 type Table[K Key, V any] struct {
 	pages  []page[V] // those from number base on
 	base   uint64    // how many pages, all dropped, come before
@@ -85,7 +88,9 @@ func (t *Table[K, V]) Edit(i K) *V {
 	p := &t.pages[uint64(i)/Size-t.base]
 	if p.generation != t.copies.generation {
 		if t.copies.frozen.Load() > 0 {
-			p.records = slices.Clone(p.records)
+			shared := p.records
+			p.records = make([]V, len(shared))
+			copy(p.records, shared)
 		}
 		p.generation = t.copies.generation
 	}
@@ -106,7 +111,7 @@ func (t *Table[K, V]) From(first K) iter.Seq2[K, *V] {
 }
 
 // Pages goes through the pages that are there: the number of the first record of each, and its records.
-func (t *Table[K, V]) Pages() iter.Seq2[K, []V] {
+func Pages[K Key, V any](t *Table[K, V]) iter.Seq2[K, []V] {
 	return func(yield func(K, []V) bool) {
 		for n, p := range t.pages {
 			first := (t.base + uint64(n)) * Size
@@ -118,13 +123,13 @@ func (t *Table[K, V]) Pages() iter.Seq2[K, []V] {
 }
 
 // Append adds a record and returns its place.
-func (t *Table[K, V]) Append(v V) K {
+func Append[K Key, V any](t *Table[K, V], v V) K {
 	i := t.Len()
 	switch at := int(i % Size); {
 	case i == 0 && t.startsSmall:
 		t.pages = append(t.pages, page[V]{t.copies.generation, make([]V, 1)})
 	case at == 0:
-		t.pages = append(t.pages, t.newPage())
+		t.pages = append(t.pages, newPage(t))
 	case at == len(t.pages[len(t.pages)-1].records):
 		grown := make([]V, min(2*at, Size))
 		copy(grown, t.pages[0].records)
@@ -137,9 +142,9 @@ func (t *Table[K, V]) Append(v V) K {
 
 // Drop forgets the records of whole pages, if they are there: from is the first of one, to is behind the last of one,
 // or the table's length.
-func (t *Table[K, V]) Drop(from, to K) {
+func Drop[K Key, V any](t *Table[K, V], from, to K) {
 	for p := max(uint64(from)/Size, t.base); p*Size < uint64(to); p++ {
-		t.keep(t.pages[p-t.base])
+		keep(t, t.pages[p-t.base])
 		t.pages[p-t.base] = page[V]{}
 	}
 	for len(t.pages) > 0 && t.pages[0].records == nil {
@@ -149,7 +154,7 @@ func (t *Table[K, V]) Drop(from, to K) {
 }
 
 // keep empties a page that is dropped for the next one that is made, unless a frozen copy may have it, too.
-func (t *Table[K, V]) keep(p page[V]) {
+func keep[K Key, V any](t *Table[K, V], p page[V]) {
 	if len(p.records) < Size || !t.recycles || len(t.spare) == maxSpare || p.generation != t.copies.generation && t.copies.frozen.Load() > 0 {
 		return
 	}
@@ -158,7 +163,7 @@ func (t *Table[K, V]) keep(p page[V]) {
 }
 
 // newPage is a page of empty records.
-func (t *Table[K, V]) newPage() page[V] {
+func newPage[K Key, V any](t *Table[K, V]) page[V] {
 	n := len(t.spare)
 	if n == 0 {
 		return page[V]{t.copies.generation, make([]V, Size)}
@@ -169,24 +174,24 @@ func (t *Table[K, V]) newPage() page[V] {
 }
 
 // AddPage makes the table longer, by a page of empty records. Its length is at the end of a page.
-func (t *Table[K, V]) AddPage() {
-	t.pages = append(t.pages, t.newPage())
+func AddPage[K Key, V any](t *Table[K, V]) {
+	t.pages = append(t.pages, newPage(t))
 	t.length += Size
 }
 
 // Refill makes the page of record i again, if it was dropped.
-func (t *Table[K, V]) Refill(i K) {
+func Refill[K Key, V any](t *Table[K, V], i K) {
 	if p := uint64(i) / Size; p < t.base {
 		t.pages = append(make([]page[V], t.base-p), t.pages...)
 		t.base = p
 	}
 	if p := uint64(i)/Size - t.base; t.pages[p].records == nil {
-		t.pages[p] = t.newPage()
+		t.pages[p] = newPage(t)
 	}
 }
 
 // Trim makes the table shorter, by the dropped pages at its end. Its length is at the end of a page, or there are none.
-func (t *Table[K, V]) Trim() {
+func Trim[K Key, V any](t *Table[K, V]) {
 	for n := len(t.pages); n > 0 && t.pages[n-1].records == nil; n-- {
 		t.pages = t.pages[:n-1]
 		t.length = (t.base + uint64(n-1)) * Size
@@ -197,7 +202,7 @@ func (t *Table[K, V]) Trim() {
 }
 
 // Skip makes the table longer, by records that were dropped. Its length is at the end of a page.
-func (t *Table[K, V]) Skip(to K) {
+func Skip[K Key, V any](t *Table[K, V], to K) {
 	if pages := (uint64(to) + Size - 1) / Size; len(t.pages) == 0 {
 		t.base = pages
 	} else {
@@ -207,22 +212,22 @@ func (t *Table[K, V]) Skip(to K) {
 }
 
 // Freeze returns a copy that later changes of t do not touch. Copies.Begin was called.
-func (t *Table[K, V]) Freeze() Table[K, V] {
+func Freeze[K Key, V any](t *Table[K, V]) Table[K, V] {
 	return Table[K, V]{pages: slices.Clone(t.pages), base: t.base, length: t.length, copies: t.copies}
 }
 
 // NextPage makes the page of a table that is being read which begins with record first and has count of them. The table
 // is to have length records in the end; pages before this one may have been dropped.
-func (t *Table[K, V]) NextPage(first, count, length uint64) ([]V, error) {
+func NextPage[K Key, V any](t *Table[K, V], first, count, length uint64) ([]V, error) {
 	if first < t.length || first >= length || first%Size != 0 || t.length%Size != 0 || count == 0 || count > Size {
 		return nil, fmt.Errorf("unexpected page of %d records starting at %d, after reading %d", count, first, t.length)
 	}
-	t.Skip(K(first))
+	Skip(t, K(first))
 	var p page[V]
 	if first == 0 && t.startsSmall {
 		p = page[V]{t.copies.generation, make([]V, count)}
 	} else {
-		p = t.newPage()
+		p = newPage(t)
 	}
 	t.pages = append(t.pages, p)
 	t.length += count

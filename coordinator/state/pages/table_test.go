@@ -9,8 +9,8 @@ func TestTableThatStartsSmall(t *testing.T) {
 	table.StartSmall()
 	for i := range 2*Size + 1 {
 		copies.Begin()
-		frozen := table.Freeze()
-		table.Append(i)
+		frozen := Freeze(&table)
+		Append(&table, i)
 		*table.Edit(0) = -i
 		if i > 0 && *frozen.At(0) != 1-i {
 			t.Fatalf("the copy frozen at %d records sees a later change", i)
@@ -31,13 +31,13 @@ func TestSmallTableGrowsAfterItWasRead(t *testing.T) {
 	var table Table[uint64, int]
 	table.Follow(&Copies{})
 	table.StartSmall()
-	records, err := table.NextPage(0, 3, 3)
+	records, err := NextPage(&table, 0, 3, 3)
 	if err != nil || cap(records) != 3 {
 		t.Fatalf("three records take the memory of %d; error: %v", cap(records), err)
 	}
 	records[2] = 7
 	for i := 3; i < Size+2; i++ {
-		table.Append(i)
+		Append(&table, i)
 	}
 	if *table.At(2) != 7 || *table.At(Size - 1) != Size-1 || *table.At(Size + 1) != Size+1 {
 		t.Error("records were lost when the page grew")

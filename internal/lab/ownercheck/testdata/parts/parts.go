@@ -67,17 +67,17 @@ func (s *Trust) allowed() {
 }
 
 func (s *Trust) tablesAndIndexes() {
-	s.work.jobs.Append(Job{})  // writes Work
-	s.work.ripe.Put(1, true)   // writes Work
-	s.work.numbers[1] = 1      // writes Work
-	delete(s.work.numbers, 1)  // writes Work
-	slices.Sort(s.work.active) // writes Work
-	s.work.indexJob()          // writes Work
-	*s.work = Work{}           // writes Work
+	pages.Append(&s.work.jobs, Job{}) // writes Work
+	s.work.ripe.Put(1, true)          // writes Work
+	s.work.numbers[1] = 1             // writes Work
+	delete(s.work.numbers, 1)         // writes Work
+	slices.Sort(s.work.active)        // writes Work
+	s.work.indexJob()                 // writes Work
+	*s.work = Work{}                  // writes Work
 	table, tail := &s.work.jobs, s.work.active[1:]
-	table.Drop(0, 1) // writes Work
-	tail[0] = 1      // writes Work
-	s.wipe(tail)     // writes Work
+	pages.Drop(table, 0, 1) // writes Work
+	tail[0] = 1             // writes Work
+	s.wipe(tail)            // writes Work
 	for _, st := range s.work.stages {
 		st.open++ // writes Work
 	}
