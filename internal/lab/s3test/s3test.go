@@ -1,6 +1,6 @@
-// Package s3test starts a real S3 server for tests: Versity's gateway over a
-// folder, built by the Go tool from a pinned version of its module the first
-// time, which takes a minute or two, and kept in the user's cache folder.
+// Package s3test starts an S3 server for tests, which keeps its objects as files. If $SHEAF_S3_SERVER names Versity's
+// gateway, that is the server. Otherwise a small imitation runs in the test's process, so that go test needs no download.
+// CI runs the same tests against both.
 package s3test
 
 import (
@@ -18,11 +18,6 @@ import (
 	"github.com/sheafgrid/sheaf/storage/s3"
 )
 
-// module is the server and its version.
-const module = "github.com/versity/versitygw/cmd/versitygw"
-
-const version = "v1.8.0"
-
 // The keys and the bucket of every server here.
 const (
 	access = "sheaf-test"
@@ -36,17 +31,12 @@ type Server struct {
 	binary string
 	port   int
 	dir    string
-	cmd    *exec.Cmd
+	stop   func() // nil while it is down
 }
 
-// Start runs a server with an empty bucket until the test ends. It skips the
-// test in short mode, on systems that the server does not run on, and where it
-// cannot be built.
+// Start runs a server with an empty bucket until the test ends.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
-	if testing.Short() {
-		tb.Skip("building an S3 server takes minutes the first time; not with -short")
-	}
 	if runtime.GOOS == "windows" {
 		tb.Skip("the S3 server of these tests does not run on Windows")
 	}
@@ -54,7 +44,7 @@ func Start(tb testing.TB) *Server {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	s := &Server{tb: tb, binary: build(tb), port: ports[0], dir: tb.TempDir()}
+	s := &Server{tb: tb, binary: os.Getenv("SHEAF_S3_SERVER"), port: ports[0], dir: tb.TempDir()}
 	for _, name := range []string{"data/" + Bucket, "meta"} {
 		if err := os.MkdirAll(filepath.Join(s.dir, name), 0o700); err != nil {
 			tb.Fatal(err)
@@ -63,29 +53,6 @@ func Start(tb testing.TB) *Server {
 	s.Up()
 	tb.Cleanup(s.Down)
 	return s
-}
-
-// build returns the server's program, built if need be.
-func build(tb testing.TB) string {
-	tb.Helper()
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		tb.Fatal(err)
-	}
-	dir := filepath.Join(cache, "sheaf-test", "versitygw-"+version)
-	binary := filepath.Join(dir, "versitygw")
-	if _, err := os.Stat(binary); err == nil {
-		return binary
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		tb.Fatal(err)
-	}
-	cmd := exec.CommandContext(tb.Context(), "go", "install", module+"@"+version)
-	cmd.Env = append(os.Environ(), "GOBIN="+dir, "GOFLAGS=-trimpath", "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		tb.Skipf("the S3 server cannot be built here, which needs a module proxy: %v\n%s", err, out)
-	}
-	return binary
 }
 
 // Config reaches the server's bucket.
@@ -104,10 +71,18 @@ func (s *Server) File(name string) string {
 func (s *Server) Up() {
 	s.tb.Helper()
 	address := fmt.Sprintf("127.0.0.1:%d", s.port)
-	s.cmd = exec.Command(s.binary, "--port", address, "--access", access, "--secret", secret, "--quiet", "--keep-alive",
+	if s.binary == "" {
+		s.imitate(address)
+		return
+	}
+	cmd := exec.Command(s.binary, "--port", address, "--access", access, "--secret", secret, "--quiet", "--keep-alive",
 		"posix", "--sidecar", filepath.Join(s.dir, "meta"), filepath.Join(s.dir, "data"))
-	if err := s.cmd.Start(); err != nil {
+	if err := cmd.Start(); err != nil {
 		s.tb.Fatal(err)
+	}
+	s.stop = func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait() // killed: that is its error
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -126,10 +101,8 @@ func (s *Server) Up() {
 
 // Down ends the server, in the middle of what it is doing.
 func (s *Server) Down() {
-	if s.cmd == nil {
-		return
+	if s.stop != nil {
+		s.stop()
+		s.stop = nil
 	}
-	_ = s.cmd.Process.Kill()
-	_ = s.cmd.Wait() // killed: that is its error
-	s.cmd = nil
 }
