@@ -1,7 +1,8 @@
 package cli
 
-// Version is the version of this program. In a release, package main replaces it, and sets the two variables below.
-var Version = "0.1.0"
+// Version is the version of this program, or for a build from source, of the release before it. In a release, package
+// main replaces it, and sets the two variables below.
+var Version = "0.3.0"
 
 var (
 	ReleaseKey  string // the minisign public key that signs later releases; if empty, the owner must name a key
