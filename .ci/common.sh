@@ -1,43 +1,72 @@
 # shellcheck shell=bash
-# What the parts of .ci/run share.
+# What the checks share. The runner adds $BUILT, for what one run builds, $OUTPUT, for what one check leaves behind, and $FRESH.
 
-# With -trimpath, all clones on a machine share what Go has compiled.
-export GOFLAGS="-mod=readonly -trimpath -buildvcs=false" CGO_ENABLED=0 DEBIAN_FRONTEND=noninteractive
-unset SHEAF_PYTHON # tests that need it have a step of their own
+# All builds use these flags, so that they share what Go has compiled: -trimpath between clones, and the tags between
+# builds with and without cgo. Nothing here reads DWARF, which takes a tenth of the compiler's time.
+export TAGS=netgo,osusergo
+export GOFLAGS="-trimpath -buildvcs=false -tags=$TAGS -gcflags=all=-dwarf=false -ldflags=-w" CGO_ENABLED=0 DEBIAN_FRONTEND=noninteractive
+export CI_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf-test
+export TOOLS=$CI_CACHE/tools RELEASED=$CI_CACHE/released
+unset "${!SHEAF_@}"
 
-export TOOLS=$PWD/.ci/tools # kept between runs
-export BUILT=$TOOLS/built   # from this commit; emptied at the start of a run
-export FIRST_RELEASE=56929bc LAST_RELEASE=7333b55 RELEASED=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf-test/released
-
-step() { printf '\n=== %4d s  %s: %s\n' "$SECONDS" "${current-prepare}" "$*"; }
+step() { printf -- '--- %d s  %s\n' "$SECONDS" "$*"; }
 
 fail() {
   echo "$*" >&2
   exit 1
 }
 
-prepare() {
-  step "build sheaf"
-  rm -rf "$BUILT" && mkdir -p "$BUILT"
-  go build -o "$BUILT" ./cmd/sheaf ./internal/lab/stricttest
+# uses COMMAND...: the check is reused only while this command prints the same, such as a tool's version.
+uses() { echo "${*@Q}" >>"$OUTPUT/tools"; }
+
+# once NAME COMMAND...: runs the command unless another check of this run has, or waits while another check runs it.
+once() {
+  {
+    flock 8
+    if [ ! -e "$BUILT/$1.done" ]; then "${@:2}" 8>&-; fi
+    touch "$BUILT/$1.done"
+  } 8>"$BUILT/$1.lock"
 }
 
-# tests ARGUMENTS...: go test, which also fails if a pattern after -run or -skip matches nothing, or if a test is
-# skipped for a reason that is not in .ci/skips.txt.
-tests() { "$BUILT/stricttest" "${SKIPS:-.ci/skips.txt}" go test -count=1 "$@"; }
+# compile ARGUMENT...: the go command, for builds only. Its tools otherwise spend much of their time collecting garbage.
+compile() { GOGC=400 go "$@"; }
+
+need_sheaf() { once sheaf compile build -o "$BUILT" ./cmd/sheaf; }
+
+# strictly go test ARGUMENT...: also fails if a pattern after -run or -skip matches nothing, or if a test is skipped for a
+# reason that is not in .ci/skips.txt.
+strictly() {
+  once stricttest env -u GOOS -u GOARCH -u CC CGO_ENABLED=0 go build -o "$BUILT" ./internal/lab/stricttest
+  "$BUILT/stricttest" "${SKIPS:-.ci/skips.txt}" "$@"
+}
+
+tests() { strictly go test -count=1 -vet=off -timeout 40m "$@"; } # the part lint runs vet
+
+# cached_tests ARGUMENT...: lets Go skip the packages that no change affects. Go's cache does not know the tools' versions,
+# but it does depend on GODEBUG, where unknown settings are ignored.
+cached_tests() {
+  local versions
+  versions=$(bash "$OUTPUT/tools" | cksum)
+  if "$FRESH"; then once testcache go clean -testcache; fi
+  GODEBUG=tools=${versions% *} strictly go test -vet=off -timeout 40m "$@"
+}
 
 # scripts NAME...: a pattern for these scripts of cmd/sheaf.
 scripts() { printf '^TestScripts$/^%s$\n' "$@" | paste -sd '|'; }
 
 # marked CALL PATH...: a pattern for the tests whose first line is that call.
-marked() { git grep -h -B1 "$1\$" -- "${@:2}" | sed -n 's/^func \(Test[A-Za-z0-9]*\).*/^\1$/p' | paste -sd '|'; }
+marked() { git grep --untracked -h -B1 "$1\$" -- "${@:2}" | sed -n 's/^func \(Test[A-Za-z0-9]*\).*/^\1$/p' | paste -sd '|'; }
+
+# files PATHSPEC...: also lists files that are not committed yet, as the runner does.
+files() { git ls-files --cached --others --exclude-standard -- "$@"; }
 
 # packages_for SYSTEM: the packages that have code for that system alone.
-packages_for() { git ls-files "*_$1.go" | sed 's|^|./|; s|/[^/]*$||' | sort -u; }
+packages_for() { files "*_$1.go" | sed 's|^|./|; s|/[^/]*$||' | sort -u; }
 
 # need PACKAGE...: installs those of Debian's packages that are missing.
 need() {
   local package missing=()
+  uses dpkg-query --show "$@"
   for package; do
     [ "$(dpkg-query -Wf '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
   done
@@ -46,39 +75,68 @@ need() {
   flock "$BUILT/apt.lock" apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 }
 
-fetch_lists() {
-  [ -e "$BUILT/apt-updated" ] || flock "$BUILT/apt.lock" apt-get update -qq
-  touch "$BUILT/apt-updated"
-}
+fetch_lists() { once lists flock "$BUILT/apt.lock" apt-get update -qq; }
 
-install_tool() { GOBIN="$TOOLS" GOFLAGS=-trimpath go install "$1"; }
+install_tool() { GOBIN="$TOOLS" once "tool-${1//\//-}" compile install "$1"; }
 
 need_staticcheck() { install_tool honnef.co/go/tools/cmd/staticcheck@v0.8.2; } # calls itself 2026.2.2
 
 need_node() {
   command -v npm >/dev/null || need nodejs npm
-  (cd .ci/browser && npm install --silent --no-audit --no-fund --no-package-lock)
+  uses node --version
+  uses cat .ci/browser/package.json
+  once node env --chdir .ci/browser npm install --silent --no-audit --no-fund --no-package-lock
 }
 
 need_compilers() {
   local packages
   read -ra packages < <(deploy/release.sh --packages)
   need "${packages[@]}" python3-venv
+  uses python3 --version
 }
 
-# released COMMIT: unpacks a released commit into $RELEASED/COMMIT, and builds its program there.
+need_runtime() {
+  need_compilers
+  SHEAF_PYTHON=$(deploy/python/build.sh)
+  export SHEAF_PYTHON
+}
+
+# need_release: a release in $BUILT/dist. It is the one from the part releases, if that has passed in this run.
+need_release() {
+  need_compilers
+  need systemd
+  DIST=$BUILT/dist once release deploy/check.sh package
+}
+
+# releases: the versions that have been released, oldest first.
+releases() { cut -d ' ' -f 1 .ci/releases.txt; }
+
+# unpack_release VERSION DIR
+unpack_release() {
+  local commit
+  commit=$(sed -n "s/^$1 //p" .ci/releases.txt)
+  git cat-file -e "$commit^{commit}" || git fetch --quiet --unshallow || fail "This clone does not reach back to release $1. Clone the whole history."
+  mkdir -p "$2"
+  git archive "$commit" | tar -x -C "$2"
+}
+
+build_release() {
+  unpack_release "$1" "$RELEASED/$1"
+  compile build -C "$RELEASED/$1" -o sheaf.new ./cmd/sheaf
+  mv "$RELEASED/$1"/{sheaf.new,sheaf}
+}
+
+# released VERSION: puts a release's source and program into $RELEASED/VERSION.
 released() {
-  [ ! -x "$RELEASED/$1/sheaf" ] || return 0
-  git cat-file -e "$1^{commit}" || git fetch --quiet --unshallow || fail "This clone does not reach back to the release $1. Clone the whole history."
-  mkdir -p "$RELEASED/$1"
-  git archive "$1" | tar -x -C "$RELEASED/$1"
-  go build -C "$RELEASED/$1" ./cmd/sheaf
+  uses cat .ci/releases.txt
+  [ -x "$RELEASED/$1/sheaf" ] || once "released-$1" build_release "$1"
 }
 
 # cluster EXAMPLE ARGUMENT...: runs an example's cluster.sh, with a new directory in place of the argument DIR.
 # The directory can take gigabytes, so it is kept only after a failure.
 cluster() {
   local work args=("${@:2}")
+  need_sheaf
   work=$(mktemp -d)
   SHEAF="$BUILT/sheaf" "examples/$1/cluster.sh" "${args[@]/#DIR/$work/run}"
   rm -rf "$work"

@@ -20,7 +20,7 @@ module=github.com/sheafgrid/sheaf version=0.0.1 arch=$(go env GOARCH)
 work=$(mktemp -d)
 trap 'jobs -p | xargs -r kill; wait; rm -rf "$work"' EXIT
 dist=${DIST:-$work/dist} builds=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf/python
-export GOFLAGS=-trimpath PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
+export GOFLAGS="${GOFLAGS-} -trimpath" GOVULNDB=file://$work/no-database PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
 unset SHEAF_PYTHON
 
 mkdir -p "$work/source" "$builds"
@@ -65,7 +65,7 @@ by_go() {
   env --chdir "$work/home" GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 \
     GIT_CONFIG_KEY_0="url.file://$work/source.insteadOf" GIT_CONFIG_VALUE_0="https://$module" \
     GOPRIVATE=$module GOPROXY="file://$modules/cache/download" GOSUMDB=off GOMODCACHE="$work/modules" GOBIN="$work/go" \
-    GOFLAGS="-trimpath -modcacherw" PATH="$(go env GOROOT)/bin:$PATH" go install "$module/cmd/sheaf@latest" 2>&1 | sed '/^go: downloading/d'
+    GOFLAGS="$GOFLAGS -modcacherw" PATH="$(go env GOROOT)/bin:$PATH" go install "$module/cmd/sheaf@latest" 2>&1 | sed '/^go: downloading/d'
   mkdir -p "$work/home/.cache/sheaf"
   ln -s "$builds" "$work/home/.cache/sheaf/python" # the same recipe is compiled only once on a machine
   env --chdir "$work/home" XDG_CACHE_HOME="$work/home/.cache" "$work/go/sheaf" app python --build
@@ -112,11 +112,11 @@ refused() {
 approve_placeholders() {
   local file
   stage_placeholders
-  refused "untested runtimes" '.ci/run science'
+  refused "untested runtimes" '.ci/run --fresh'
   deploy/tested-runtimes.sh approve
   for file in README.md "$(deploy/tested-runtimes.sh path)/python-data.wasm"; do
     echo >>"$file"
-    refused "a changed $file" '.ci/run science'
+    refused "a changed $file" '.ci/run --fresh'
     truncate --size -1 "$file"
   done
 }

@@ -5,8 +5,8 @@
 # Homebrew. The same commit and Debian packages give the same programs.
 #
 #   go run ./deploy/release -new-key release.key           once; keep the file to yourself
-#   .ci/run science                                        builds and tests the large Python runtimes
-#   deploy/release.sh 0.2.0 release.key https://releases.example/sheaf
+#   .ci/run --fresh all                                    also builds and tests the large Python runtimes
+#   deploy/release.sh 0.4.0 release.key https://releases.example/sheaf
 #
 # What is in dist/ then belongs at that address. Programs trust the key that they were released
 # with: to change it, release one more version with the old key and RELEASE_KEY=new public key.
@@ -19,7 +19,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ "${1-}" = --packages ]; then
   echo "$(deploy/python/build.sh --packages) brotli clang-14 lld-14 libclang-rt-14-dev-wasm32 glslang-tools spirv-tools" \
-    gcc-mingw-w64-x86-64-win32 wixl msitools umoci jq ca-certificates binutils
+    gcc-mingw-w64-x86-64-win32 wixl msitools umoci jq ca-certificates binutils curl
   exit
 fi
 version=${1:?usage: deploy/release.sh VERSION [KEY-FILE [ADDRESS]]}
@@ -47,6 +47,7 @@ if [ -e "$out" ] && [ -n "$(ls -A "$out")" ]; then
   exit 1
 fi
 science=$(deploy/tested-runtimes.sh path)
+deploy/check-go.sh
 deploy/check-embedded.sh
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
@@ -57,7 +58,7 @@ export SOURCE_DATE_EPOCH CGO_ENABLED=0
 
 trusted=${RELEASE_KEY:-}
 [ -z "$key" ] || trusted=${trusted:-$(go run ./deploy/release -key "$key" -public)}
-GOBIN="$work" GOFLAGS=-trimpath go install "$nfpm"
+GOBIN="$work" go install -trimpath "$nfpm"
 python=$out/python.wasm licenses=$out/python-licenses.txt notices=$out/sheaf-licenses.txt
 deploy/python/build.sh "$python"
 cat internal/licenses/*.txt >"$notices"

@@ -22,7 +22,7 @@ case $#:${1-} in
 1:approve) mv $dir/staged $dir/approved ;;
 1:path)
   if [ ! -e $dir/approved ] || [ "$(digests)" != "$(cat $dir/approved)" ]; then
-    echo "The large Python runtimes have not passed their tests with the current files. First run: .ci/run science" >&2
+    echo "The large Python runtimes have not passed their tests with the current files. First run: .ci/run --fresh all" >&2
     exit 1
   fi
   echo "$PWD/$dir"

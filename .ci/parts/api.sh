@@ -3,14 +3,15 @@
 
 exposed=(task/charter task/sheaves publisher/table publisher/cpython internal/wasm internal/signatures) # the API has their types
 
-short() {
+check short exports go:publisher go:validation .ci/api
+exports() {
   install_tool golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
   module=github.com/sheafgrid/sheaf
-  for release in "$FIRST_RELEASE" "$LAST_RELEASE"; do
+  for release in $(releases); do
     step "apidiff against $release"
     released "$release"
     for package in task protocol publisher validation "${exposed[@]}"; do
-      [ -d "$RELEASED/$release/$package" ] || [ "$release" != "$FIRST_RELEASE" ] || continue # it was added or moved later
+      [ -d "$RELEASED/$release/$package" ] || [ "$release" != 0.1.0 ] || continue # it was added or moved later
       env --chdir "$RELEASED/$release" "$TOOLS/apidiff" -allow-internal -w "$BUILT/api" "$module/$package"
       "$TOOLS/apidiff" -allow-internal -incompatible "$BUILT/api" "$module/$package" | sed "s|^- |$package: |; s|$module/||g" | LC_ALL=C sort
     done >"$BUILT/api-$release.txt"

@@ -1,10 +1,11 @@
 # shellcheck shell=bash
 # wasmtime, linked as in releases, against wazero.
 
-as_released=(-tags "wasmtime,netgo,osusergo" -ldflags "-linkmode external -extldflags -static")
+as_released=(-tags "wasmtime,$TAGS" -ldflags "-linkmode external -extldflags -static")
 export CGO_ENABLED=1 CC=x86_64-linux-gnu-gcc
 
-short() {
+check short agreement "$SANDBOX"
+agreement() {
   step "recorded, hostile and generated programs on every engine"
   need gcc libc6-dev
   go vet "${as_released[@]}" ./internal/sandbox
@@ -15,8 +16,9 @@ short() {
   tests "${as_released[@]}" -run 'TestArm64Conforms|TestArm64Agrees' ./internal/sandbox -args -arm64
 }
 
-long() {
+check long wasmtime "$SANDBOX"
+wasmtime() {
   step "the whole sandbox with wasmtime"
   need gcc libc6-dev
-  tests "${as_released[@]}" -timeout 30m -skip 'TestArm64|TestKilled' ./internal/sandbox -args -long -edges 2000
+  tests "${as_released[@]}" -skip 'TestArm64|TestKilled' ./internal/sandbox -args -long -edges 2000
 }

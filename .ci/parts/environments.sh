@@ -1,27 +1,39 @@
 # shellcheck shell=bash
 # Environments, built from real packages on PyPI and conda-forge.
 
-need_compilers
-SHEAF_PYTHON=$(deploy/python/build.sh)
-export SHEAF_PYTHON
-
-short() {
+check short requirements "$RUNTIME $LIBRARY $AGENT $(script_files 'environment*')"
+requirements() {
+  need_runtime
   step "scripts with requirements, locally and on a cluster"
   tests ./cmd/sheaf -run "$(scripts environment environment_layout environment_sweep)" -args -long
 }
 
-long() {
+check long building test:publisher/environment/{resolve,layers}
+building() {
+  need_runtime
   step "resolving and building"
-  tests -p 1 -timeout 40m ./publisher/environment/{resolve,layers} -args -long
+  tests -p 1 ./publisher/environment/{resolve,layers} -args -long
+}
 
+check long pins test:publisher/environment/pins publisher/environment/pins
+pins() {
+  need_runtime
   step "the pins, on this processor and on emulated ones"
   need g++ gfortran
   [ -x "$TOOLS/qemu-x86_64" ] || publisher/environment/pins/testdata/qemu.sh "$TOOLS/qemu-x86_64"
-  tests -timeout 40m ./publisher/environment/pins -args -long -qemu "$TOOLS/qemu-x86_64"
+  tests ./publisher/environment/pins -args -long -qemu "$TOOLS/qemu-x86_64"
+}
 
+check long functions "$PYTHON"
+functions() {
+  need_runtime
   step "Python functions"
   SHEAF_ENVIRONMENTS=1 publisher/python/check.sh -k environment
+}
 
+check long examples "$RUNTIME $LIBRARY $AGENT" coordinator/pinned examples/{environments,local.sh,three.sh}
+examples() {
+  need_runtime
   step "numba, scikit-learn, PyTorch and R, beside a liar"
   local job
   for job in ising search train bootstrap; do # one at a time, to save disk space

@@ -1,20 +1,9 @@
 # shellcheck shell=bash
-# Races, crashes and partitions.
+# Crashes and partitions.
 
-need gcc libc6-dev
-
-# The race detector makes everything five to ten times slower. Left out are tests that do one
-# thing after the other very often: damage at every bit, a crash at every write, programs of every
-# kind. With the detector in it the process that starts a native program runs out of memory now and then.
-race() {
-  local many='TestEveryFlipped|AtEveryStep|TestDamaged|TestIndexAgainstMap|TestBuildLineIndexRefuses|TestNodeThatLostAPartIsRefused|TestBackupIsWholeOrFoundOut'
-  many="$many|TestStuckHostPinsNoChunk|TestSealedJobIsStillThere|TestJobsWithABoundEnd|TestKilledAtAnyMoment|TestBeginningsCount|TestNoMoreThanOneInterval"
-  many="$many|TestOutcomes|TestNothingEscapes|TestNative|TestLimitOn|TestExtreme|StateOfATrail|StatesOfATrail|TestPieces|TestLarge|TestSeedDecides|TestEveryProgram"
-  many="$many|TestErrata|TestACorrectionMarks|TestBackEnds|TestProductsHave|$(scripts backup check checkpoint compare dispute help image kernels large load log mistakes native members proof sandbox segment sim story)"
-  CGO_ENABLED=1 tests -race -short -run . -skip "$many" "$@" # -run includes the slow tests
-}
-
-short() {
+check short kills "$NODE $AGENT $LIBRARY $HARNESS"
+kills() {
+  need_sheaf
   step "a short chain, timed"
   "$BUILT/sheaf" bench chain --rounds 10 --jobs 20 --json | tail -n 1
 
@@ -22,28 +11,42 @@ short() {
   "$BUILT/sheaf" bench kill --rounds 3 --json | tail -n 1
 }
 
-long() {
-  step "race detector, in all packages that start goroutines"
-  quiet='/(task|task/charter|task/sheaves|validation|examples|examples/mnist/tests|deploy/python|publisher/(params|table|plot)|internal/(wasm|carbon|native)|internal/lab/(wasmtest|statebench|trust|fleet|virtual|script|volunteers)|coordinator/(state|schedule|ledgerlog/audit)|client/(plan|update)|internal/sandbox/wasi)$'
-  mapfile -t packages < <(go list ./... | grep -vE "$quiet")
-  race -timeout 30m "${packages[@]}"
-
+check long histories "$NODE $HARNESS" test:internal/lab/histories
+histories() {
   step "histories under faults: 105 in virtual time, 4 of real processes"
   tests ./internal/lab/histories -run TestLinearizable -args -histories=7
   tests ./cmd/sheaf -run 'TestLinearizableProcesses|TestStoppedLeader' -args -process-histories=2 -stopped-rounds=2 -stopped-for=10s
+}
 
+check long sick_nodes "$NODE $HARNESS"
+sick_nodes() {
   step "sick nodes: frozen disks, SIGSTOP, no descriptors, a stuck view"
   need e2fsprogs mount util-linux
-  tests -timeout 20m ./cmd/sheaf -run TestSick -args -sick
+  tests ./cmd/sheaf -run TestSick -args -sick
+}
 
-  step "a crash at every write, every byte changed, more random logs"
-  tests -run 'EveryStep|EveryFlippedByteIsFound|UnderChaos' ./coordinator/{consensus,state} ./publisher ./storage/{dir,segments} -args -long
+check long crashing_nodes test:coordinator/{consensus,state}
+crashing_nodes() {
+  step "a crash at every write, and more random logs"
+  tests -run 'EveryStep|UnderChaos' ./coordinator/{consensus,state} -args -long
+}
+
+check long damaged_files test:publisher test:storage/{dir,segments} test:internal/wasm "$SANDBOX"
+damaged_files() {
+  step "a crash at every write, and every byte changed"
+  tests -run 'EveryStep|EveryFlippedByteIsFound' ./publisher ./storage/{dir,segments} -args -long
   tests ./internal/wasm -run TestMutatedPrograms -args -mutations=40
+}
 
+check long killed_programs "$SANDBOX"
+killed_programs() {
   step "programs killed 30 times each, and going on; native ones for an ordinary user"
   tests ./internal/sandbox -run 'TestKilledAtAnyMoment|TestNativeAsAnOrdinaryUser' -args -kills=30 -long
+}
 
+check long planted test:internal/planted test:internal/lab/histories test:coordinator/{consensus,state} test:storage/{dir,segments,volumes} test:coordinator/blobs test:internal/lab/coordinatortest
+planted() {
   step "the checkers see: planted bugs"
-  go vet -tags planted ./internal/planted ./coordinator/state
-  tests -tags planted ./internal/planted
+  go vet -tags "planted,$TAGS" ./internal/planted ./coordinator/state
+  tests -tags "planted,$TAGS" ./internal/planted
 }

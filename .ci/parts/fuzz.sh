@@ -1,23 +1,43 @@
 # shellcheck shell=bash
 # Every fuzz target, for a few seconds. Their seeds and earlier findings run in the part tests.
 
-fuzz() { # PACKAGE BINARY TARGET
-  if (cd ".${1#github.com/sheafgrid/sheaf}" && "$2" -test.run '^$' -test.fuzz "^$3\$" -test.fuzztime 2s -test.fuzzminimizetime 10x \
-    -test.fuzzcachedir "$TOOLS/fuzz") >"$TOOLS/fuzz.log" 2>&1; then return; fi
+fuzz() { # DIRECTORY BINARY TARGET
+  if (cd "$1" && "$2" -test.run '^$' -test.fuzz "^$3\$" -test.fuzztime 2s -test.fuzzminimizetime 10x \
+    -test.fuzzcachedir "$TOOLS/fuzz") >"$OUTPUT/fuzz.log" 2>&1; then return; fi
   # Go's fuzzing sometimes reports its own end of time as a failure; a real one
   # names the input that failed.
-  if grep -q '^ *context deadline exceeded$' "$TOOLS/fuzz.log" && ! grep -q -e 'Failing input' -e 'panic:' "$TOOLS/fuzz.log"; then return; fi
-  cat "$TOOLS/fuzz.log"
+  if grep -q '^ *context deadline exceeded$' "$OUTPUT/fuzz.log" && ! grep -q -e 'Failing input' -e 'panic:' "$OUTPUT/fuzz.log"; then return; fi
+  cat "$OUTPUT/fuzz.log"
   exit 1
 }
 
-long() {
-  step "each target"
-  go list ./... | while read -r package; do
-    targets=$(grep -rhos '^func Fuzz[A-Za-z0-9]*' ".${package#github.com/sheafgrid/sheaf}"/*_test.go | sed 's/^func //' | sort -u || true)
-    [ -n "$targets" ] || continue
-    echo "$package" "$targets"
-    go test -c -fuzz=. -o "$TOOLS/fuzz.test" "$package"
-    for target in $targets; do fuzz "$package" "$TOOLS/fuzz.test" "$target"; done
+packages_in() { git grep --untracked -l '^func Fuzz' -- "$@" | xargs dirname | sort -u; }
+
+inputs_in() { packages_in "$@" | sed 's/^/test:/' | xargs; }
+
+fuzz_in() {
+  local package target targets
+  for package in $(packages_in "$@"); do
+    step "$package"
+    compile test -c -vet=off -fuzz=. -o "$OUTPUT/fuzz.test" "./$package"
+    targets=$(env --chdir "$package" "$OUTPUT/fuzz.test" -test.list '^Fuzz')
+    for target in $targets; do fuzz "$package" "$OUTPUT/fuzz.test" "$target"; done
   done
+  rm "$OUTPUT/fuzz.test"
 }
+
+check long coordinator "$(inputs_in coordinator internal/lab)"
+coordinator() { fuzz_in coordinator internal/lab; }
+
+check long client "$(inputs_in client)"
+client() { fuzz_in client; }
+
+check long publisher "$(inputs_in publisher)"
+publisher() { fuzz_in publisher; }
+
+check long commands "$(inputs_in cmd)"
+commands() { fuzz_in cmd; }
+
+elsewhere=('*_test.go' ':!'{coordinator,internal/lab,client,publisher,cmd})
+check long others "$(inputs_in "${elsewhere[@]}")"
+others() { fuzz_in "${elsewhere[@]}"; }

@@ -2,11 +2,12 @@
 # The container image and the Helm chart. Helm and Kubernetes come from conda-forge, through micromamba.
 
 kubernetes=1.34.3
+deployed="$AGENT .ci/kubernetes deploy/helm deploy/image.sh deploy/release.sh cmd/sheaf/internal/operator"
 
 # need_conda PACKAGE=VERSION...: installs them once, and adds them to PATH.
 need_conda() {
   local dir
-  dir=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf-test/conda-$(cksum <<<"$*" | cut -d ' ' -f 1)
+  dir=$CI_CACHE/conda-$(cksum <<<"$*" | cut -d ' ' -f 1)
   if [ ! -e "$dir/complete" ]; then
     command -v micromamba >/dev/null || fail "This part needs micromamba on PATH."
     rm -rf "$dir"
@@ -16,19 +17,18 @@ need_conda() {
   PATH=$dir/bin:$PATH
 }
 
-# set_up installs tools, and sets image and chart to the release's files, or to new ones if this run has no release.
+# set_up installs tools, and sets image and chart to the release's files.
 set_up() {
   need umoci jq ca-certificates binutils runc iproute2 openssl
   need_conda kubernetes-{server,node,client}=$kubernetes kubernetes-helm=4.2.0 etcd=3.4.16 coredns=1.8.4
+  need_sheaf
+  need_release
   PATH=$BUILT:$PATH
   image=$BUILT/dist/sheaf-0.0.1-image-$(go env GOARCH).tar chart=$BUILT/dist/sheaf-0.0.1-chart.tgz
-  [ ! -e "$BUILT/dist/SHA256SUMS" ] || return 0
-  image=$BUILT/image.tar chart=$BUILT/chart.tgz
-  deploy/image.sh 0.0.1 "$BUILT/sheaf" "$image"
-  deploy/helm/package.sh 0.0.1 "$chart"
 }
 
-short() {
+check short image "$deployed"
+image() {
   step "the image computes a job under runc"
   set_up
   .ci/kubernetes/image.sh "$image"
@@ -37,7 +37,8 @@ short() {
   .ci/kubernetes/validate.sh "$chart"
 }
 
-long() {
+check long chart --alone "$deployed $(script_files peers)" ':(glob)coordinator/*.go' coordinator/{members,consensus,front}
+chart() {
   step "the image is reproducible"
   set_up
   deploy/image.sh 0.0.1 "$BUILT/sheaf" "$BUILT/first.tar"

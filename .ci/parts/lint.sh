@@ -3,39 +3,55 @@
 
 export GOGC=400 GOMEMLIMIT=4GiB # otherwise Go's analyzers spend much of their time collecting garbage
 
-short() {
+check short golang "$ALL_GO"
+golang() {
   step "install tools"
   install_tool mvdan.cc/gofumpt@v0.12.0
   need_staticcheck
 
   step "format"
-  unformatted=$(git ls-files -z '*.go' ':!*/testdata/*' | xargs -0 "$TOOLS/gofumpt" -l)
+  unformatted=$(files '*.go' ':!*/testdata/*' | xargs "$TOOLS/gofumpt" -l)
   [ -z "$unformatted" ] || fail "gofumpt would change: $unformatted"
 
   step "modules are tidy"
   GOFLAGS="" go mod tidy -diff
 
   step "vet"
+  need_sheaf # or both would compile the same packages
   go vet ./...
   GOOS=js GOARCH=wasm go vet ./cmd/sheaf-tab ./client/journal ./internal/remote/http ./internal/browser
 
   step "staticcheck"
   "$TOOLS/staticcheck" ./...
   GOOS=js GOARCH=wasm "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./cmd/sheaf-tab ./client ./client/journal ./internal/{browser,matrix,remote/...,sandbox,sandbox/child} # what other systems use is unused here
+}
 
-  step "linters of the other languages"
-  need_node
-  need shellcheck g++ clang-tidy-14 clang-14 lld-14 wasi-libc libclang-rt-14-dev-wasm32 gfortran r-cran-lintr
-  mapfile -t shell < <(git ls-files '*.sh' 'deploy/*.sbatch')
-  mapfile -t pages < <(git ls-files '*/assets/*.js' ':!internal/tab' ':!internal/lab/tabtest')
-  mapfile -t c < <(git ls-files '*.c' ':!deploy/python/src/'{main,rewind,unfreeze}.c ':!deploy/python/science/src' ':!publisher/environment/pins')
+check short shell '*.sh' '*.sbatch' .ci/run deploy/debian deploy/python/science/bin publisher/toolchain/support .github
+shell() {
+  need shellcheck
+  mapfile -t shell < <(files '*.sh' 'deploy/*.sbatch')
   shellcheck .ci/run deploy/debian/p* deploy/python/science/bin/* publisher/toolchain/support/wasm-opt "${shell[@]}"
+  install_tool github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+  "$TOOLS/actionlint"
+}
+
+check short javascript '*.js' '*.mjs' internal/tab
+javascript() {
+  need_node
+  mapfile -t pages < <(files '*/assets/*.js' ':!internal/tab' ':!internal/lab/tabtest')
   browser=.ci/browser/node_modules/.bin
   "$browser/eslint" --config .ci/browser/eslint.config.mjs .ci/browser internal/tab/assets internal/lab/tabtest/assets internal/matrix/browser "${pages[@]}"
   "$browser/tsc" --noEmit --checkJs --target es2022 --lib es2023,dom,dom.iterable --moduleDetection force "${pages[@]}"
   for config in internal/tab/tsconfig.*.json; do "$browser/tsc" --project "$config"; done
-  clang-tidy-14 --quiet "${c[@]}" -- --target=wasm32-wasi -mexception-handling -std=gnu11 -Iexamples/guest -Iinternal/lab/kernels/src 2>"$TOOLS/clang-tidy.log" || {
-    cat "$TOOLS/clang-tidy.log"
+}
+
+check short compiled '*.c' '*.cc' '*.h' '*.f90' '*.R' '*.clang-tidy' examples/environments publisher/environment/pins
+compiled() {
+  step "C, C++, Fortran and R"
+  need g++ clang-tidy-14 clang-14 lld-14 wasi-libc libclang-rt-14-dev-wasm32 gfortran r-cran-lintr
+  mapfile -t c < <(files '*.c' ':!deploy/python/src/'{main,rewind,unfreeze}.c ':!deploy/python/science/src' ':!publisher/environment/pins')
+  clang-tidy-14 --quiet "${c[@]}" -- --target=wasm32-wasi -mexception-handling -std=gnu11 -Iexamples/guest -Iinternal/lab/kernels/src 2>"$OUTPUT/clang-tidy.log" || {
+    cat "$OUTPUT/clang-tidy.log"
     exit 1
   }
   clang-tidy-14 --quiet publisher/toolchain/support/*.cc -- -std=c++17 "-D__builtin_wasm_throw(tag,payload)="

@@ -1,50 +1,73 @@
 # shellcheck shell=bash
 # What operators and volunteers do: certificates, BOINC, backups, limits.
 
-need boinc-client
-
-short() {
+check short certificates test:coordinator/front
+certificates() {
   step "certificates from Pebble, Let's Encrypt's test server"
   install_tool github.com/letsencrypt/pebble/v2/cmd/...@v2.10.3
   tests ./coordinator/front -run TestACMEWithPebble -args -pebble "$TOOLS"
+}
 
+check short boinc_application test:client/boincapp
+boinc_application() {
+  need boinc-client
   step "the application under BOINC's own client, with its signature"
   tests ./client/boincapp -run TestUnderBOINCsOwnClient -args -boinc
 }
 
-long() {
+# The driver runs at the lowest priority and must answer in time, so nothing else may run beside it.
+check long limits --alone "$AGENT $(script_files gpu power steer)" go:cmd/sheaf-gpu cmd/sheaf/internal/volunteer
+limits() {
   need mesa-vulkan-drivers libvulkan1
-  # The driver runs at the lowest priority and must answer in time, so nothing else may run beside it.
   step "a volunteer's graphics card, and limits that depend on other programs"
   tests ./cmd/sheaf -run "$(scripts gpu)" -args -long
   tests ./cmd/sheaf -run "$(scripts power steer)" -args -long
+}
 
-  # These mostly wait, since BOINC's client takes seconds for each move. So they run beside the next steps.
-  step "BOINC's own client begins its stories"
-  boinc_stories=(volunteer faults kills programs profile) boinc_runs=()
-  for n in "${!boinc_stories[@]}"; do
-    "$BUILT/sheaf" bench boinc-client "${boinc_stories[n]}" --kills 12 >"$TOOLS/boinc-$n.log" 2>&1 &
-    boinc_runs[n]=$!
-  done
-
+operating=(clusters https kernels load members restore_identity)
+check long backups "$OPERATOR $AGENT $(script_files "${operating[@]}")"
+backups() {
   step "long stories of clusters: backups under load, https"
-  tests ./cmd/sheaf ./cmd/sheaf/internal/jobs -run 'TestTablesHaveErrataApplied|TestBackupUnderLoadIsWhole|TestHostsWorkOnAfterARestore|TestFlippedBitsAreNamedAndRepaired' -args -long
-  tests ./cmd/sheaf -run "$(scripts backup bound clusters load https kernels members segment)" -args -long
-  tests ./cmd/sheaf -run "$(scripts check compare dispute older_copy proof restore_identity rounds)" -args -long
-
-  step "several clusters: partners, directories and successors"
-  tests ./cmd/sheaf -run "$(scripts client_partners commons finding partners_operator)" -args -long
+  tests ./cmd/sheaf -run 'TestBackupUnderLoadIsWhole|TestHostsWorkOnAfterARestore|TestFlippedBitsAreNamedAndRepaired' -args -long
+  tests ./cmd/sheaf -run "$(scripts "${operating[@]}")" -args -long
 
   step "disks after forgetting"
   tests ./cmd/sheaf -run TestDisksAfterForgetting -args -forget-mb 200
+}
 
-  step "what BOINC's client did, and simulated ones"
-  for n in "${!boinc_runs[@]}"; do
-    status=0
-    wait "${boinc_runs[n]}" || status=$?
-    cat "$TOOLS/boinc-$n.log"
+publishing=(backup bound check compare dispute older_copy proof rounds segment)
+check long stories "$OPERATOR $AGENT $(script_files "${publishing[@]}")" test:cmd/sheaf/internal/jobs
+stories() {
+  step "long stories of jobs"
+  tests ./cmd/sheaf/internal/jobs -run TestTablesHaveErrataApplied -args -long
+  tests ./cmd/sheaf -run "$(scripts "${publishing[@]}")" -args -long
+}
+
+lending=(client_partners commons finding partners_operator)
+check long partners "$OPERATOR $DESKTOP $(script_files "${lending[@]}")" go:cmd/sheaf/internal/logs
+partners() {
+  step "several clusters: partners, directories and successors"
+  tests ./cmd/sheaf -run "$(scripts "${lending[@]}")" -args -long
+}
+
+check long boinc_client "$NODE $HARNESS" go:client/boincapp internal/lab/{boincjob,boinctest}
+boinc_client() {
+  local story status=0
+  local -A runs
+  need boinc-client
+  need_sheaf
+  step "BOINC's own client, whose stories mostly wait"
+  for story in volunteer faults kills programs profile; do
+    "$BUILT/sheaf" bench boinc-client $story --kills 12 >"$OUTPUT/$story.log" 2>&1 &
+    runs[$story]=$!
+  done
+  for story in "${!runs[@]}"; do
+    wait "${runs[$story]}" || status=$?
+    cat "$OUTPUT/$story.log"
     [ "$status" = 0 ]
   done
+
+  step "simulated clients"
   "$BUILT/sheaf" bench boinc --seconds 1 --hosts 32 --json | tail -n 1
   "$BUILT/sheaf" bench boinc-cpu --turns 1 --task 500ms --json | tail -n 1
 }

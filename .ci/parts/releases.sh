@@ -1,23 +1,39 @@
 # shellcheck shell=bash
 # A real release, and every way to install Sheaf.
 
-short() {
+check short installing "$PYTHON $AGENT" deploy examples .go-version go:client/update go:cmd/sheaf-{gpu,tab,tray} internal/{licenses,tab,gpu,matrix,lab/kernels,lab/demo} \
+  publisher/numeric coordinator/site/give.go go:internal/web
+installing() {
+  uses sed -n '/^\x60\x60\x60[a-z]/,/^\x60/p' README.md # its blocks of code
   step "a release for all systems; the README's sweep after each way to install"
   need_compilers
   need systemd curl qemu-user-static gcc-aarch64-linux-gnu libc6-dev-arm64-cross
   # git is first, so that with empty caches pip itself has to build the runtime.
-  DIST=$BUILT/dist PLATFORMS="linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64" deploy/check.sh git go wheel tarball package demo
+  DIST=$BUILT/full PLATFORMS="linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64" deploy/check.sh git go wheel tarball package demo
 
   step "the release's program for arm64 starts"
-  qemu-aarch64-static "$BUILT/dist/sheaf-linux-arm64" version
+  qemu-aarch64-static "$BUILT/full/sheaf-linux-arm64" version
+  once release ln -s full "$BUILT/dist" # see need_release
 }
 
-long() {
+check long stale 'deploy/*.sh' go:deploy/licenses internal/tab/build.sh .go-version
+stale() {
   step "a release fails if an embedded file is stale"
   need_compilers
   deploy/check.sh stale
+}
 
+check long updates test:client/update "$AGENT $HARNESS" cmd/sheaf/internal/volunteer
+updates() {
   step "updates of a running client, and updates killed 30 times"
   tests ./cmd/sheaf -run TestUpdateOfARunningClient -args -long
   tests ./client/update -run TestKilledAtAnyMoment -args -kills=30
+}
+
+check long vulnerabilities deploy/check-go.sh .go-version .ci/vulndb go.mod
+vulnerabilities() {
+  step "a release stops at a made-up vulnerability"
+  need curl
+  if GOVULNDB=file://$PWD/.ci/vulndb deploy/check-go.sh >"$OUTPUT/report" 2>&1; then fail "It went unnoticed."; fi
+  grep GO-0000-0001 "$OUTPUT/report" || fail "$(cat "$OUTPUT/report")"
 }

@@ -9,7 +9,8 @@ send_functions() {
     "$BUILT/sender/bin/python" -m pytest -q -p no:cacheprovider publisher/python/tests/test_large_runtimes.py
 }
 
-long() {
+check long runtimes "$PYTHON $AGENT" deploy/python deploy/tested-runtimes.sh examples/analysis go:client/boincapp internal/tab .ci/{browser,wine.sh}
+runtimes() {
   step "pandas, matplotlib, scipy and scikit-learn, from their sources"
   local packages
   read -ra packages < <(deploy/python/build.sh --science --packages)
@@ -19,7 +20,7 @@ long() {
   deploy/tested-runtimes.sh stage "${SHEAF_PYTHON%/*}"
 
   step "scripts, on both engines"
-  CGO_ENABLED=1 go build -tags wasmtime,netgo,osusergo -ldflags "-linkmode external -extldflags -static" -o "$BUILT/both-engines" ./cmd/sheaf
+  CGO_ENABLED=1 go build -tags "wasmtime,$TAGS" -ldflags "-linkmode external -extldflags -static" -o "$BUILT/both-engines" ./cmd/sheaf
   deploy/python/science/check.sh "$BUILT/both-engines"
 
   step "pip install with the extra"

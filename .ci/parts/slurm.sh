@@ -1,16 +1,24 @@
 # shellcheck shell=bash
 # The backfill recipe under Debian's Slurm.
 
-need jq iproute2
-fetch_lists
-[ -d "$BUILT/slurm" ] || flock "$BUILT/apt.lock" deploy/slurm/unpack.sh "$BUILT/slurm"
+set_up() {
+  need jq iproute2
+  need_sheaf
+  fetch_lists
+  uses apt-cache show --no-all-versions slurm-wlm
+  once slurm flock "$BUILT/apt.lock" deploy/slurm/unpack.sh "$BUILT/slurm"
+}
 
-short() {
+check short preemption "$NODE $AGENT $JOBS" deploy/slurm
+preemption() {
+  set_up
   step "20 allocations of one site finish a job, and half of them are preempted"
   deploy/slurm/check.sh "$BUILT/slurm" "$BUILT/sheaf"
 }
 
-long() {
+check long no_spare_attempt "$NODE $AGENT" deploy/slurm
+no_spare_attempt() {
+  set_up
   step "the same with no attempt to spare"
   deploy/slurm/check.sh "$BUILT/slurm" "$BUILT/sheaf" 2
 }

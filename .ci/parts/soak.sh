@@ -1,10 +1,13 @@
 # shellcheck shell=bash
 # Every load at once, while coordinators fail.
 
-short() {
-  step "five minutes, beginning with an upgrade from $LAST_RELEASE"
+check short upgraded "$OPERATOR $AGENT $HARNESS" go:internal/lab/soak
+upgraded() {
+  last=$(releases | tail -n 1)
+  need_sheaf
+  step "five minutes, beginning with an upgrade from $last"
   need e2fsprogs mount util-linux
-  released "$LAST_RELEASE"
+  released "$last"
   tests ./internal/lab/processes -args -long
-  "$BUILT/sheaf" bench soak --for 5m --upgrade-from "$RELEASED/$LAST_RELEASE/sheaf"
+  "$BUILT/sheaf" bench soak --for 5m --upgrade-from "$RELEASED/$last/sheaf"
 }

@@ -1,11 +1,11 @@
 # shellcheck shell=bash
 # The Debian package's units under real systemd.
 
-long() {
+check long units --alone "$AGENT" ':(glob)deploy/*' deploy/debian ':(glob)coordinator/*.go' coordinator/{front,backup,boinc} cmd/sheaf/internal/operator
+units() {
   step "three packaged nodes go public and back, with volunteers, a backup and a BOINC client"
-  need_compilers
   need systemd-container mmdebstrap iproute2 procps openssl
-  [ -d "$BUILT/dist" ] || DIST=$BUILT/dist deploy/check.sh package
-  released "$LAST_RELEASE"
-  deploy/check-systemd.sh "$BUILT"/dist/sheaf_*_amd64.deb "$RELEASED/$LAST_RELEASE/sheaf"
+  need_release
+  released 0.2.0 # its clients treat certificates differently
+  deploy/check-systemd.sh "$BUILT"/dist/sheaf_*_amd64.deb "$RELEASED/0.2.0/sheaf"
 }

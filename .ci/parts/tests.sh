@@ -1,25 +1,48 @@
 # shellcheck shell=bash
 # The Go tests that need no flag.
 
-need_compilers
-
-short() {
+need_tools() {
+  need_compilers
   need mesa-vulkan-drivers libvulkan1 vulkan-validationlayers # lavapipe plays the graphics card
   need dbus-daemon                                            # whether somebody uses a machine is asked of a real message bus
   need systemd binutils llvm-14 zsh fish
-
-  read -ra command < <(sed -n 's/^    \(go test .*\)$/\1/p' README.md)
-  step "${command[*]} (from the README)"
-  "$BUILT/stricttest" .ci/skips.txt "${command[@]}"
-
-  step "the slow tests, which that command skips"
-  mapfile -t packages < <(git grep -l 'slow.Test(t)$' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' | sort -u)
-  mapfile -t slow < <(git grep -l '^\[!slow\] skip' -- cmd/sheaf/testdata/script | xargs basename -s .txt)
-  tests -run "$(marked 'slow.Test(t)' '*_test.go')|$(scripts "${slow[@]}")" ./cmd/sheaf "${packages[@]}"
+  need_sheaf # or two checks would compile the same packages
 }
 
-long() {
+check short quick --always .
+quick() {
+  need_tools
+  read -ra arguments < <(sed -n 's/^    go test //p' README.md)
+  step "go test ${arguments[*]} (from the README)"
+  cached_tests "${arguments[@]}"
+}
+
+check short slow --always .
+slow() {
+  need_tools
+  step "the slow tests, which that command skips"
+  mapfile -t packages < <(git grep --untracked -l 'slow.Test(t)$' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' | sort -u)
+  mapfile -t slow < <(git grep --untracked -l '^\[!slow\] skip' -- cmd/sheaf/testdata/script | xargs basename -s .txt)
+  cached_tests -run "$(marked 'slow.Test(t)' '*_test.go')|$(scripts "${slow[@]}")" ./cmd/sheaf "${packages[@]}"
+}
+
+long_tests() {
+  need_compilers
   step "tests that take seconds each"
-  packages=(./examples/mnist/tests ./internal/lab/{coordinatortest,trust,volunteers} ./internal/wasm ./publisher/cpython ./validation)
-  tests -run "$(marked 'needsLong(t)' "${packages[@]}")" "${packages[@]}" -args -long
+  tests -run "$(marked 'needsLong(t)' "$@")" "$@" -args -long
+}
+
+check long simulations test:internal/lab/{coordinatortest,trust} examples/scenarios
+simulations() { long_tests ./internal/lab/{coordinatortest,trust}; }
+
+check long libraries test:{examples/mnist/tests,internal/lab/volunteers,internal/wasm,publisher/cpython,validation} examples "$SANDBOX"
+libraries() { long_tests ./examples/mnist/tests ./internal/lab/volunteers ./internal/wasm ./publisher/cpython ./validation; }
+
+check long s3 test:storage/s3 "$NODE $HARNESS"
+s3() {
+  step "the tests of buckets, against a real S3 server"
+  install_tool github.com/versity/versitygw/cmd/versitygw@v1.8.0
+  export SHEAF_S3_SERVER=$TOOLS/versitygw
+  tests ./storage/s3 -run .
+  tests ./cmd/sheaf -run 'Bucket|SignedPlaces'
 }

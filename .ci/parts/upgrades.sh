@@ -1,25 +1,26 @@
 # shellcheck shell=bash
-# Upgrades from each released commit.
+# Upgrades from each release.
 
-from() { # COMMIT PATTERN
+from() { # VERSION PATTERN
   released "$1"
   tests ./cmd/sheaf -run "$2" -args -long -released "$RELEASED/$1/sheaf"
 }
 
-short() {
-  for release in "$FIRST_RELEASE" "$LAST_RELEASE"; do
+check short rolling "$OPERATOR $AGENT $HARNESS" test:coordinator/state
+rolling() {
+  for release in $(releases); do
     step "from $release, one machine at a time, and back"
     from "$release" 'TestOldAndNewProgramsMeet|TestRollingUpgrade/from'
   done
 
-  version3=3934e8fc # the release of the last cluster version that has a golden log
-  step "$version3 reads the same state from a log"
-  released "$version3"
-  go test -C "$RELEASED/$version3" -c -o "$BUILT/state.test" ./coordinator/state
+  last=$(releases | tail -n 1)
+  step "$last reads the same state from a log"
+  compile test -C "$RELEASED/$last" -vet=off -c -o "$BUILT/state.test" ./coordinator/state
   tests ./coordinator/state -run TestTheLastReleaseReadsTheSame -args -released "$BUILT/state.test"
 }
 
-long() {
+check long year "$OPERATOR $AGENT $HARNESS"
+year() {
   step "a year of operation, and an upgrade to a future version"
-  from "$FIRST_RELEASE" 'TestAYearOfOperation|TestRollingUpgrade/to'
+  from 0.1.0 'TestAYearOfOperation|TestRollingUpgrade/to'
 }

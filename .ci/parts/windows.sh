@@ -1,18 +1,27 @@
 # shellcheck shell=bash
 # The Windows programs, under Wine.
 
-need_compilers
-need mmdebstrap xvfb
-pc=$(mktemp -d)
-export WINEPREFIX=$pc/prefix SKIPS=$pc/skips.txt
-trap '.ci/wine.sh --end; rm -rf "$pc"' EXIT
-cat .ci/skips.txt .ci/skips-wine.txt >"$SKIPS"
-step "start Wine"
-.ci/wine.sh --setup
+start_wine() {
+  need_compilers
+  need mmdebstrap xvfb
+  GOFLAGS=${GOFLAGS/-tags=$TAGS/} # Windows has its own resolver
+  pc=$(mktemp -d)
+  export WINEPREFIX=$pc/prefix SKIPS=$pc/skips.txt
+  trap '.ci/wine.sh --end; rm -rf "$pc"' EXIT
+  cat .ci/skips.txt .ci/skips-wine.txt >"$SKIPS"
+  step "start Wine"
+  flock --close "$BUILT/wine.lock" .ci/wine.sh --setup
+}
 
-wine_tests() { GOOS=windows tests -vet=off -ldflags '-s -w' -timeout 20m -exec "$PWD/.ci/wine.sh" "$@"; }
+wine='.ci/wine.sh .ci/skips-wine.txt internal/lab/wine go.mod'
+# The packages with code or tests for Windows, without their imports.
+for_windows=$(packages_for 'windows*' | sed 's|^\./\(.*\)|:(glob)\1/*.go|' | xargs)
 
-short() {
+wine_tests() { GOOS=windows tests -ldflags '-s -w' -exec "$PWD/.ci/wine.sh" "$@"; }
+
+check short own_code "$wine $for_windows $AGENT $SANDBOX"
+own_code() {
+  start_wine
   step "the short tests of the packages with code for Windows"
   mapfile -t packages < <(packages_for windows)
   wine_tests -short "${packages[@]}"
@@ -25,24 +34,38 @@ short() {
   step "both engines give the results on record"
   CGO_ENABLED=1 CC=x86_64-w64-mingw32-gcc wine_tests -tags wasmtime -ldflags "-s -w -linkmode external -extldflags '-static -Wl,--stack,8388608'" \
     -run 'TestOutcomesOnRecord|TestTraps|TestDeepRecursion' ./internal/sandbox
+}
 
+check short guide "$wine $DESKTOP" test:cmd/sheaf-tray .ci/windows-guide.sh
+guide() {
+  start_wine
   step "the commands of the volunteer's guide, and the tray"
   .ci/windows-guide.sh
 }
 
-long() {
+check long all_tests "$wine $for_windows $AGENT $LIBRARY" storage '*_test.go' cmd/sheaf/testdata
+all_tests() {
+  start_wine
   step "all short tests"
   wine_tests -short ./...
+}
 
+check long demo --alone "$wine $for_windows $AGENT $PYTHON" internal/lab/demo
+demo() {
+  start_wine
   step "the demo"
   GOOS=windows go build -o "$pc" ./cmd/sheaf
   SHEAF_EAGER=1 .ci/wine.sh "$pc/sheaf.exe" demo </dev/null
 
   step "the Python package"
   publisher/python/check-windows.sh "$pc/sheaf.exe"
+}
 
+check long installer --alone "$wine $for_windows $AGENT" deploy/{windows,check-windows.sh} .ci/browser coordinator/site/give.go
+installer() {
+  start_wine
   step "from /give to credit, and on to uninstalling"
   need_node
   need osslsigncode openssl xdotool imagemagick chromium
-  deploy/check-windows.sh "$TOOLS/windows"
+  deploy/check-windows.sh "$OUTPUT"
 }

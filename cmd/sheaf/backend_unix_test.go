@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/internal/lab/sources"
 	"github.com/sheafgrid/sheaf/internal/userdir"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
@@ -48,6 +49,7 @@ func TestBackendsAgree(t *testing.T) {
 	if _, err := f.AddClient("volunteer", "--cores", "2"); err != nil {
 		t.Fatal(err)
 	}
+	sources.Track(t, "../../examples/golang")
 	example := filepath.Join(f.Dir, "example")
 	if out, err := exec.Command("go", "build", "-o", example, "../../examples/golang").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -31,6 +31,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
 	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
 	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/internal/lab/sources"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/internal/lab/wine"
 	"github.com/sheafgrid/sheaf/internal/native"
@@ -73,14 +74,18 @@ func TestMain(m *testing.M) {
 // The scripts in testdata/script are the command line's stories: each line is
 // what a person types, with what must come back. $P1 to $P8 are free ports.
 func TestScripts(t *testing.T) {
-	testscript.Run(t, scriptsIn(filepath.Join("testdata", "script")))
+	testscript.Run(t, scriptsIn(t, filepath.Join("testdata", "script")))
 }
 
 // given holds the ports that scripts have been given. A script may use its port long after the port was found free.
 var given sync.Map
 
-// scriptsIn returns the environment and the commands for the scripts in dir.
-func scriptsIn(dir string) testscript.Params {
+// scriptsIn returns the environment and the commands for the scripts in dir. They share compiled WebAssembly.
+func scriptsIn(t *testing.T, dir string) testscript.Params {
+	code := t.TempDir()
+	if !wine.Running() {
+		sources.Track(t, "../sheaf-gpu") // see lavapipe
+	}
 	return testscript.Params{
 		Dir: dir,
 		Setup: func(e *testscript.Env) error {
@@ -99,13 +104,23 @@ func scriptsIn(dir string) testscript.Params {
 				if err != nil {
 					return err
 				}
+				e.Setenv("GOFLAGS", os.Getenv("GOFLAGS"))
 				e.Setenv("GOCACHE", strings.TrimSpace(string(cache)))
+			}
+			if *writeReleased != "" {
+				e.Setenv("PATH", filepath.Dir(*lastRelease)+":"+e.Getenv("PATH"))
 			}
 			e.Setenv(sandbox.Urgent, "1")
 			e.Setenv("PYTHON_WASM", os.Getenv("SHEAF_PYTHON"))
 			e.Setenv("GOGC", "400") // hundreds of commands run for a moment each: collecting garbage is a fifth of it
 			e.Setenv("XDG_DATA_HOME", filepath.Join(e.WorkDir, "home"))
 			e.Setenv("XDG_CACHE_HOME", filepath.Join(e.WorkDir, "cache"))
+			if runtime.GOOS != "windows" { // where links need a privilege
+				cache := filepath.Join(e.WorkDir, "cache", "sheaf")
+				if err := errors.Join(os.MkdirAll(cache, 0o755), os.Symlink(code, filepath.Join(cache, "code"))); err != nil {
+					return err
+				}
+			}
 			const guests = "../../internal/sandbox/testdata/"
 			for _, program := range []string{guests + "places", guests + "guest", guests + "again", guests + "card", guests + "ported", guests + "bad/import", "testdata/add"} {
 				b, err := os.ReadFile(program + ".wasm")
@@ -126,6 +141,9 @@ func scriptsIn(dir string) testscript.Params {
 			return os.CopyFS(filepath.Join(e.WorkDir, "examples"), examples.Files())
 		},
 		Condition: func(name string) (bool, error) {
+			if release, ok := strings.CutPrefix(name, "listing:"); ok { // see .ci/list-released.sh
+				return *writeReleased != "" && filepath.Base(filepath.Dir(*lastRelease)) == release, nil
+			}
 			switch name {
 			case "namespaces":
 			case "python":
@@ -145,6 +163,7 @@ func scriptsIn(dir string) testscript.Params {
 			"flip": flip, "cut": cut, "jobid": jobID, "resultroot": resultRoot, "accepted": accepted, "field": field, "appears": appears,
 			"fill": fill, "atmost": atMost, "grid": grid, "says": says, "further": further, "served": served, "fields": fields,
 			"certificates": certificates,
+			"routes":       routes,
 			"online":       online,
 			"interrupt":    interrupt,
 			"exits":        exits,

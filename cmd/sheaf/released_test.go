@@ -2,16 +2,20 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/printer"
 	"go/token"
 	"io"
 	"maps"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,34 +24,33 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// The files in testdata/released list what the released program offers: whoever
-// built on it finds it again. A line may be added with a release; none may go.
-var writeReleased = flag.Bool("write-released", false, "write what this program offers into testdata/released, as a release does")
+// The files in testdata/released list what any release has offered. A release may add lines, but none may go.
+// .ci/list-released.sh compiles this file in each release's source, so it must not use other files of today's tests.
+var writeReleased = flag.String("write-released", "", "add what the program offers to the lists in this directory, instead of checking them")
 
-// holdReleased fails for each line of a list that the program has no more.
+// holdReleased returns the lines of a list that the program does not offer.
 func holdReleased(t interface{ Fatal(...any) }, name string, offered map[string]bool) (gone []string) {
-	path := filepath.Join("testdata", "released", name)
-	if *writeReleased {
-		lines := strings.Join(slices.Sorted(maps.Keys(offered)), "\n") + "\n"
-		if err := os.WriteFile(path, []byte(lines), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
+	path := filepath.Join(cmp.Or(*writeReleased, "testdata/released"), name)
 	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
 	for line := range strings.Lines(string(b)) {
 		if line = strings.TrimSpace(line); line != "" && !offered[line] {
 			gone = append(gone, line)
 		}
+	}
+	if *writeReleased != "" {
+		all := slices.AppendSeq(gone, maps.Keys(offered))
+		slices.Sort(all)
+		gone, err = nil, os.WriteFile(path, []byte(strings.Join(all, "\n")+"\n"), 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 	return gone
 }
 
 func TestReleasedSurface(t *testing.T) {
 	for name, offered := range map[string]func(*testing.T) map[string]bool{
-		"commands.txt": commandLines, "exports.txt": exports, "api.txt": routesAndFields,
+		"commands.txt": commandLines, "exports.txt": exports, "api.txt": routesAndFields, "python.txt": pythonNames,
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, line := range holdReleased(t, name, offered(t)) {
@@ -74,12 +77,15 @@ func commandLines(t *testing.T) map[string]bool {
 				if f.Short != 0 {
 					all[path+" -"+string(f.Short)] = true
 				}
+				for _, variable := range f.Envs {
+					all[path+" $"+variable] = true
+				}
 				for _, alias := range f.Aliases {
 					all[path+" --"+alias] = true
 				}
 			}
-			for _, p := range n.Positional {
-				all[path+" "+p.Summary()] = true
+			for i, p := range n.Positional { // an argument's name is only wording
+				all[path+" "+strings.Replace(p.Summary(), p.Name, fmt.Sprint(i+1), 1)] = true
 			}
 			for _, child := range n.Children {
 				visit(child, path)
@@ -226,12 +232,44 @@ func routesAndFields(t *testing.T) map[string]bool {
 	return all
 }
 
+// pythonNames lists the public names of the Python package, which the first release did not have.
+func pythonNames(*testing.T) map[string]bool {
+	source, _ := os.ReadFile("../../publisher/python/sheaf/__init__.py")
+	_, list, _ := strings.Cut(string(source), "__all__")
+	all := map[string]bool{}
+	for _, name := range regexp.MustCompile(`"(\w+)"`).FindAllStringSubmatch(list, -1) {
+		all["sheaf."+name[1]] = true
+	}
+	return all
+}
+
+// routes requests the routes in a file, which are those outside the description of the HTTP interface, such as the site's
+// and BOINC's. Each that a release served must still be served.
+func routes(ts *testscript.TestScript, _ bool, args []string) {
+	offered := map[string]bool{}
+	for line := range strings.Lines(ts.ReadFile(args[0])) {
+		method, path, _ := strings.Cut(strings.TrimSpace(line), " ")
+		request, err := http.NewRequest(method, ts.Getenv("SHEAF_SERVER")+os.Expand(path, ts.Getenv), nil)
+		ts.Check(err)
+		answer, err := http.DefaultClient.Do(request)
+		ts.Check(err)
+		ts.Check(answer.Body.Close())
+		if answer.StatusCode != http.StatusNotFound && answer.StatusCode != http.StatusMethodNotAllowed {
+			offered[fmt.Sprint(method, " ", path)] = true
+		}
+	}
+	if gone := holdReleased(fatal{ts}, args[0], offered); gone != nil {
+		ts.Fatalf("these routes were released, and are gone: %q", gone)
+	}
+}
+
 // fields holds the JSON that the last command printed against the released one:
 // each field that it had must be there. What differs from run to run is a value,
-// and a list has the fields of all of its elements.
+// and a list has the fields of all of its elements. Further arguments are prefixes of fields that depend on timing, and
+// are not added to the list.
 func fields(ts *testscript.TestScript, _ bool, args []string) {
-	if len(args) != 1 {
-		ts.Fatalf("usage: fields NAME")
+	if len(args) == 0 {
+		ts.Fatalf("usage: fields NAME [PREFIX...]")
 	}
 	offered := map[string]bool{}
 	var visit func(path string, v any)
@@ -252,6 +290,9 @@ func fields(ts *testscript.TestScript, _ bool, args []string) {
 		var v any
 		ts.Check(d.Decode(&v))
 		visit("", v)
+	}
+	for _, prefix := range args[1:] {
+		maps.DeleteFunc(offered, func(field string, _ bool) bool { return *writeReleased != "" && strings.HasPrefix(field, prefix) })
 	}
 	for _, line := range holdReleased(fatal{ts}, filepath.Join("json", args[0]+".txt"), offered) {
 		ts.Logf("%s was a field of the released program's answer, and is gone", line)

@@ -36,5 +36,5 @@ func TestTutorial(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "tutorial.txt"), script, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	testscript.Run(t, scriptsIn(dir))
+	testscript.Run(t, scriptsIn(t, dir))
 }

@@ -94,7 +94,7 @@ func upgrade(t *testing.T, b *bench.LoadedCluster, p *processes.Process, program
 func TestRollingUpgrade(t *testing.T) {
 	needsLong(t)
 	t.Run("from the last release", func(t *testing.T) { upgraded(t, releasedProgram(t), "") })
-	t.Run("to the next version", func(t *testing.T) { upgraded(t, "", build(t, "sheaf-next", "-tags", "sheafnext")) })
+	t.Run("to the next version", func(t *testing.T) { upgraded(t, "", build(t, "sheaf-next", "-tags", "sheafnext,netgo,osusergo")) })
 }
 
 // upgraded upgrades a cluster under load; "" is this program.

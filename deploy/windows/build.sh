@@ -33,7 +33,7 @@ CGO_ENABLED=1 CC=x86_64-w64-mingw32-gcc build -tags wasmtime -o "$program" -ldfl
   -X main.version=$version -X main.releaseKey=${3-} -X main.releaseFrom=${4-} \
   -linkmode external -extldflags '-static -Wl,--stack,8388608,--no-insert-timestamp'" ./cmd/sheaf
 # `go tool buildid` tells which release the tray is from.
-CGO_ENABLED=0 build -o "$tray" -ldflags "-s -w -buildid=$version -H=windowsgui" ./cmd/sheaf-tray
+CGO_ENABLED=0 build -tags '' -o "$tray" -ldflags "-s -w -buildid=$version -H=windowsgui" ./cmd/sheaf-tray
 "$sign" "$program"
 "$sign" "$tray"
 

@@ -83,7 +83,7 @@ func TestPlantedBugsAreCaught(t *testing.T) {
 func build(t *testing.T, bin, pkg string) string {
 	t.Helper()
 	out := filepath.Join(bin, strings.ReplaceAll(pkg, "/", "-")+".test")
-	cmd := exec.Command("go", "test", "-tags", "planted", "-c", "-o", out, module+pkg)
+	cmd := exec.Command("go", "test", "-tags", "planted,netgo,osusergo", "-c", "-o", out, module+pkg)
 	if b, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", cmd.Args, err, b)
 	}

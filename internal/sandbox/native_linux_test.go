@@ -34,7 +34,11 @@ var nativeGuest = sync.OnceValues(func() ([]byte, error) {
 	}
 	defer os.RemoveAll(dir)
 	path := filepath.Join(dir, "guest")
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", path, "../../internal/lab/wasmtest/testdata/native")
+	const source = "../../internal/lab/wasmtest/testdata/native"
+	if _, err := os.ReadDir(source); err != nil { // for Go's test cache; see package sources
+		return nil, err
+	}
+	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, source)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	cmd.Stderr = os.Stderr
 	if err := cmd.Run(); err != nil {

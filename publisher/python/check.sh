@@ -11,7 +11,7 @@ set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 tests=$root/publisher/python/tests
-tools=$root/.ci/tools/python
+tools=${TOOLS:-$root/.ci/tools}/python
 runtime=$(realpath "${SHEAF_PYTHON:-$("$root/deploy/python/build.sh")}")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -20,6 +20,8 @@ export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
 
 step() { echo "python: $* (at $SECONDS s)"; }
 
+mkdir -p "$tools"
+exec 9>"$tools.lock" && flock 9 # two checks may run at once
 if ! cmp -s "$tests/requirements.txt" "$tools/requirements.txt"; then
   step "installing the tools"
   python3 -m venv --clear "$tools"
@@ -40,6 +42,7 @@ done
 MYPYPATH=deploy/python/src "$tools/bin/mypy" --strict --no-error-summary --cache-dir "$tools/mypy" --ignore-missing-imports \
   --no-site-packages --allow-subclassing-any examples/analysis/*.py deploy/python/science/src/*.py deploy/python/training/*.py
 
+exec 9>&-
 cd "$work"
 step "pip install"
 python3 -m venv --without-pip venv

@@ -44,7 +44,7 @@ func try(t *testing.T, path string, n int) (samples, reductions []*trial.Sample)
 	var last trial.Progress
 	alive := false
 	samples, reductions, err = trial.Try(t.Context(), trial.Config{
-		Plan: plan, Runner: sandbox.Runner{Command: []string{self, "sandbox-child"}, Eager: true}, Engines: sandbox.Engines(), Tasks: n, Parallel: 2,
+		Plan: plan, Runner: sandbox.Runner{Command: []string{self, "sandbox-child"}, Eager: true, Code: sandbox.NewCodeCache(t.TempDir(), 1<<26)}, Engines: sandbox.Engines(), Tasks: n, Parallel: 2,
 		Tell: func(p trial.Progress) { last, alive = p, alive || p.Running > 0 },
 	})
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/gpu"
+	"github.com/sheafgrid/sheaf/internal/lab/sources"
 	"github.com/sheafgrid/sheaf/internal/gpu/driver"
 	"github.com/sheafgrid/sheaf/internal/matrix"
 )
@@ -38,8 +39,10 @@ func LavapipeFile() string {
 // Build builds sheaf-gpu.
 func Build(t testing.TB) gpu.Helper {
 	t.Helper()
+	const source = "github.com/sheafgrid/sheaf/cmd/sheaf-gpu"
+	sources.Track(t, source)
 	program := filepath.Join(t.TempDir(), "sheaf-gpu")
-	cmd := exec.Command("go", "build", "-o", program, "github.com/sheafgrid/sheaf/cmd/sheaf-gpu")
+	cmd := exec.Command("go", "build", "-o", program, source)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("building sheaf-gpu: %v: %s", err, out)

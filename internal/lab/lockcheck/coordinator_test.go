@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/lab/lockcheck"
+	"github.com/sheafgrid/sheaf/internal/lab/sources"
 	"github.com/sheafgrid/sheaf/internal/lab/wine"
 )
 
@@ -13,6 +14,7 @@ import (
 // lock, the node deadlocks; if it blocks on anything else, Apply and all other readers wait with it.
 func TestViewsNeverBlock(t *testing.T) {
 	wine.Lacks(t, "the go command")
+	sources.Track(t, "../../../coordinator")
 	program, err := lockcheck.Load("../../../coordinator")
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/lab/ownercheck"
+	"github.com/sheafgrid/sheaf/internal/lab/sources"
 	"github.com/sheafgrid/sheaf/internal/lab/wine"
 )
 
@@ -22,6 +23,7 @@ func TestPartsOwnTheirTables(t *testing.T) {
 		// These create empty tables, or load or copy a whole state.
 		Exempt: []string{"New", "connected", "newStageTables", "restorer.readStage", "skipSealed", "State.Freeze", "checker.index"},
 	}
+	sources.Track(t, module+"coordinator/state")
 	findings, err := ownercheck.Check(rules, module+"coordinator/state", pages, module+"task", module+"task/charter", module+"protocol", module+"validation")
 	if err != nil {
 		t.Fatal(err)

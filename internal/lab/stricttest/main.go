@@ -46,9 +46,33 @@ func run(skipsFile string, command []string, out io.Writer) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	passed, err := follow(events, allowed, out)
+	tests, err := follow(events, allowed, out)
+	var passed []string
+	for _, t := range tests {
+		passed = append(passed, t.Test)
+	}
 	_, _ = io.Copy(out, events) // whatever follows an unreadable event
-	return errors.Join(err, cmd.Wait(), eachMatches(flagValue(command, "-run"), passed, "passed"), checkSkip(flagValue(command, "-skip")))
+	return errors.Join(err, cmd.Wait(), note(tests), eachMatches(flagValue(command, "-run"), passed, "passed"), checkSkip(flagValue(command, "-skip")))
+}
+
+type test struct{ Package, Test string }
+
+// note appends tests to the file that $PASSED_TESTS names, if any, so that CI can tell whether every test ran somewhere.
+func note(passed []test) error {
+	path := os.Getenv("PASSED_TESTS")
+	if path == "" {
+		return nil
+	}
+	var text strings.Builder
+	for _, t := range passed {
+		fmt.Fprintln(&text, t.Package, t.Test)
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteString(text.String())
+	return errors.Join(err, file.Close())
 }
 
 func readSkips(path string) (*regexp.Regexp, error) {
@@ -68,8 +92,7 @@ func flagValue(command []string, name string) string {
 }
 
 // follow prints what go test would print without -json, and returns the tests that passed.
-func follow(events io.Reader, allowed *regexp.Regexp, out io.Writer) (passed []string, problems error) {
-	type test struct{ Package, Test string }
+func follow(events io.Reader, allowed *regexp.Regexp, out io.Writer) (passed []test, problems error) {
 	output := map[test][]byte{}
 	for decoder := json.NewDecoder(events); decoder.More(); {
 		var e struct {
@@ -87,7 +110,7 @@ func follow(events io.Reader, allowed *regexp.Regexp, out io.Writer) (passed []s
 		case e.Action == "output" && !strings.HasPrefix(e.Output, "=== "):
 			output[e.test] = append(output[e.test], e.Output...)
 		case e.Action == "pass":
-			passed = append(passed, e.Test)
+			passed = append(passed, e.test)
 			delete(output, e.test)
 		case e.Action == "skip":
 			if !allowed.Match(output[e.test]) {

@@ -1,0 +1,23 @@
+# shellcheck shell=bash
+# The race detector. Go's test cache limits it to the packages that have changed since it last ran, or that import one.
+
+# The race detector makes everything five to ten times slower. Left out are tests that do one
+# thing after the other very often: damage at every bit, a crash at every write, programs of every
+# kind. With the detector in it the process that starts a native program runs out of memory now and then.
+race() {
+  local many='TestEveryFlipped|AtEveryStep|TestDamaged|TestIndexAgainstMap|TestBuildLineIndexRefuses|TestNodeThatLostAPartIsRefused|TestBackupIsWholeOrFoundOut'
+  many="$many|TestStuckHostPinsNoChunk|TestSealedJobIsStillThere|TestJobsWithABoundEnd|TestKilledAtAnyMoment|TestBeginningsCount|TestNoMoreThanOneInterval"
+  many="$many|TestOutcomes|TestNothingEscapes|TestNative|TestLimitOn|TestExtreme|StateOfATrail|StatesOfATrail|TestPieces|TestLarge|TestSeedDecides|TestEveryProgram"
+  many="$many|TestErrata|TestACorrectionMarks|TestBackEnds|TestProductsHave|$(scripts backup check checkpoint compare dispute help image kernels large load log mistakes native members proof sandbox segment sim story)"
+  CGO_ENABLED=1 cached_tests -race -short -run . -skip "$many" "$@" # -run includes the slow tests
+}
+
+check short detector . 'except:*.md' except:docs except:.ci
+detector() {
+  need_compilers
+  need libc6-dev mesa-vulkan-drivers libvulkan1 vulkan-validationlayers dbus-daemon systemd binutils llvm-14 zsh fish
+  step "race detector, in all packages that start goroutines"
+  quiet='/(task|task/charter|task/sheaves|validation|examples|examples/mnist/tests|deploy/python|publisher/(params|table|plot)|internal/(wasm|carbon|native)|internal/lab/(wasmtest|statebench|trust|fleet|virtual|script|volunteers)|coordinator/(state|schedule|ledgerlog/audit)|client/(plan|update)|internal/sandbox/wasi)$'
+  mapfile -t packages < <(go list ./... | grep -vE "$quiet")
+  race "${packages[@]}"
+}

@@ -1,0 +1,22 @@
+# shellcheck shell=bash disable=SC2034 # the parts use these
+# Names for the inputs that many checks have. docs/build/ci.md explains the notation, and how to choose a check's inputs.
+
+ALL_GO='*.go *.s go.mod go.sum'
+PROGRAM=go:cmd/sheaf
+
+NODE='go:coordinator cmd/sheaf/internal/operator/coordinator.go'
+OPERATOR="$NODE go:cmd/sheaf/internal/operator"
+AGENT='go:client/steer go:client/batch cmd/sheaf/internal/volunteer/run*.go'
+DESKTOP=go:cmd/sheaf/internal/volunteer
+SANDBOX='test:internal/sandbox internal/lab/wasmtest task/matmul'
+LIBRARY='go:publisher/cluster go:cmd/sheaf/internal/programs'
+JOBS=go:cmd/sheaf/internal/jobs
+RUNTIME='go:.'
+PYTHON="$RUNTIME $LIBRARY publisher/python pyproject.toml"
+
+# What drives real processes, without the product that it imports.
+HARNESS=':(glob)cmd/sheaf/*.go cmd/sheaf/testdata/add.wasm internal/sandbox/testdata/*.wasm go:examples'
+HARNESS+=' internal/lab/processes internal/lab/bench internal/lab/loadgen internal/lab/liar internal/lab/freeport'
+
+# script_files NAME...: the inputs for these scripts of cmd/sheaf.
+script_files() { printf '%s ' "$HARNESS" && printf 'cmd/sheaf/testdata/script/%s.txt ' "$@"; }
