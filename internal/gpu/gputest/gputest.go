@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/gpu"
-	"github.com/sheafgrid/sheaf/internal/lab/sources"
 	"github.com/sheafgrid/sheaf/internal/gpu/driver"
+	"github.com/sheafgrid/sheaf/internal/lab/sources"
 	"github.com/sheafgrid/sheaf/internal/matrix"
 )
 
