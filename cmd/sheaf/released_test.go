@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -85,7 +86,14 @@ func commandLines(t *testing.T) map[string]bool {
 				}
 			}
 			for i, p := range n.Positional { // an argument's name is only wording
-				all[path+" "+strings.Replace(p.Summary(), p.Name, fmt.Sprint(i+1), 1)] = true
+				argument := fmt.Sprintf("<%d>", i+1)
+				if p.Target.Kind() == reflect.Slice {
+					argument += " ..."
+				}
+				if !p.Required {
+					argument = "[" + argument + "]"
+				}
+				all[path+" "+argument] = true
 			}
 			for _, child := range n.Children {
 				visit(child, path)
