@@ -20,8 +20,6 @@ const (
 	veteranWait task.Millis = 10_000
 	// redrawnAtOnce bounds how many tasks one Review looks at.
 	redrawnAtOnce = 4 * ChunkTasks
-	// someTakers is how many hosts Stall names.
-	someTakers = 16
 )
 
 // spotChecked reports whether only some results of a stage are computed twice.
@@ -215,7 +213,7 @@ func (s *Work) revive(stage task.StageID, i uint64) {
 // Stall describes a stage that wants attempts while none is running.
 type Stall struct {
 	Takers    []task.HostID // online hosts that could take its first task
-	Many      bool          // there are more of them
+	Many      bool          // there may be more, since too many hosts are online to look at all
 	Convicted task.Millis   // the latest conviction that excludes an online host, or 0
 
 	// Only the leader knows whether the takers' owners allow these.
@@ -236,18 +234,18 @@ func (s *Trust) Stalled(stage task.StageID) *Stall {
 		Native:  s.work.platformOf(stage).Native(),
 		Memory:  s.work.limitsOf(stage).Memory,
 	}
+	seen := 0
 	for id, h := range s.sampleOnline {
+		seen++
 		switch c := s.ConvictedAt(stage, id); {
 		case c != nil:
 			stall.Convicted = max(stall.Convicted, c.Finding.At)
 		case h.Closed, waits && (s.work.Taken(stage, i, id, s.cluster.Voter(h.Account, h.Facts.Machine)) || !s.work.mayCompute(stage, i, id)):
-		case len(stall.Takers) == someTakers:
-			stall.Many = true
-			return stall
 		default:
 			stall.Takers = append(stall.Takers, id)
 		}
 	}
+	stall.Many = seen == lookedAt
 	return stall
 }
 

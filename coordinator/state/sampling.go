@@ -221,6 +221,9 @@ func (s *Work) certify(stage task.StageID, reopened uint64, c protocol.Certifica
 		return nil
 	}
 	x := s.editSampling(stage)
+	if x.Doubted && !c.Refuted && s.trust.Errata(stage) == 0 { // the sample has missed a result that is known to be wrong
+		c = protocol.Certificate{Refuted: true}
+	}
 	x.Certificate, x.WrongAtMost = &c, validation.Round(c.Round).WrongAtMost(st.Count, c.Sample)
 	errataFollow := x.Doubted && s.Complete(stage)
 	if open && c.Refuted && !errataFollow && s.running(stage) {

@@ -215,6 +215,31 @@ func TestASlowHostIsNotConvicted(t *testing.T) {
 	}
 }
 
+func TestALuckySampleDoesNotHideAWrongFinalResult(t *testing.T) {
+	j := newSampledJob(t, 2)
+	j.compute(0, wrong, 10, 20)
+	j.compute(1, right, 10, 20)
+	j.must(&state.Rule{Request: j.request(publisher), Rule: protocol.Rule{Job: j.id}, Final: []state.FinalResult{{Index: 0}}})
+	if err := j.endSample(0, protocol.Certificate{Sample: 1}); err != nil {
+		t.Fatal(err)
+	}
+	if c := j.s.Stage(j.stage).Sampling.Certificate; c == nil || !c.Refuted {
+		t.Errorf("the certificate is %+v, want a refutation", c)
+	}
+}
+
+// The leader must be able to ask about every host, since most may not allow the project.
+func TestAStallNamesEveryTaker(t *testing.T) {
+	j := newSampledJob(t, 1)
+	before := len(j.s.Trust.Stalled(j.stage).Takers)
+	for n := range byte(15) {
+		j.host(61 + 2*n)
+	}
+	if stall := j.s.Trust.Stalled(j.stage); stall.Many || len(stall.Takers) != before+15 {
+		t.Errorf("got %+v, want %d takers and no others", stall, before+15)
+	}
+}
+
 func TestAnOutdatedRefutationStopsNoJob(t *testing.T) {
 	j := newSampledJob(t, 1)
 	j.attend(protocol.MaxStay)
