@@ -196,7 +196,7 @@ func (sw *sweep) updateErrata(ctx context.Context, j *sweepJob) error {
 			if err != nil {
 				return err
 			}
-			if len(right.Results) != 1 || right.Results[0].Output != e.Now.Output {
+			if len(right.Results) != 1 || right.Results[0].Output != e.Now.Output || right.Results[0].Exit != e.Now.Exit {
 				return fmt.Errorf("the result of task %d was wrong, but the cluster did not send the corrected result; try again", e.Index)
 			}
 			if err := sw.read(ctx, table.OfTask(j.rows, e.Index), e.By.Job, right.Results[0]); err != nil {

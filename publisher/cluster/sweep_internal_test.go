@@ -2,12 +2,15 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -28,5 +31,13 @@ func TestLongSweepIsListedCompletelyOrRefused(t *testing.T) {
 				t.Errorf("%d jobs, old coordinator %t: got %d jobs, %v", n, old, len(got), err)
 			}
 		}
+	}
+}
+
+func TestACertifiedTableHasNoUnsampledJob(t *testing.T) {
+	report := referee.Report{{Job: task.JobID{1}, SampleView: protocol.SampleView{State: protocol.SampleCertified}}}
+	retry := &sweepJob{view: protocol.JobView{Job: task.JobID{2}}}
+	if err := (JobTable{read: []*sweepJob{retry}}).confirm(report); !errors.Is(err, publisher.ErrAnswer) {
+		t.Errorf("got %v, want ErrAnswer", err)
 	}
 }

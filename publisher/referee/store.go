@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/sheafgrid/sheaf/internal/cachedir"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/hashing"
@@ -36,6 +38,7 @@ var ErrMissing = errors.New("one of its programs or inputs is not available")
 type store struct {
 	account *account.Account
 	offered sync.Map // of task.Digest to publisher.Blob
+	turns   singleflight.Group
 }
 
 // opener opens one possible source of a file.
@@ -50,7 +53,18 @@ func (s *store) offer(blobs []publisher.Blob) {
 }
 
 // open returns a program or an input, which it first copies from a local file or downloads if necessary.
-func (s *store) open(ctx context.Context, d task.Digest, limit int64) (io.ReadCloser, error) {
+// Tasks that need the same file take turns, so that it is downloaded once.
+func (s *store) open(ctx context.Context, d task.Digest, limit int64) (file io.ReadCloser, err error) {
+	for file == nil && err == nil {
+		_, _, _ = s.turns.Do(d.String(), func() (any, error) {
+			file, err = s.fetch(ctx, d, limit)
+			return nil, nil
+		})
+	}
+	return file, err
+}
+
+func (s *store) fetch(ctx context.Context, d task.Digest, limit int64) (io.ReadCloser, error) {
 	err := ErrMissing
 	if fsutil.Exists(storePath(d)) {
 		err = nil

@@ -172,6 +172,8 @@ class Table(Followed):
 
         while True:
             self._wait_for(more)
+            if len(given) == len(self) - 1:  # as in _in_order
+                self._await_sample(list(given.values()))
             if read == len(self._arrived):
                 break
             row = self._rows[self._arrived[read]]

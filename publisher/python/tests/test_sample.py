@@ -125,3 +125,10 @@ def test_a_bad_size_is_refused(connect):
     with pytest.raises(sheaf.Error) as caught:
         connect(sample=-1).map(square, n=1)
     assert caught.value.code == "usage"
+
+
+def test_zip_hears_of_a_withdrawn_row(connect):
+    table = connect().map(square, n=range(2), chunksize=1).wait(PATIENCE)
+    with pytest.raises(sheaf.Error, match="1 of the rows"):
+        for _, row in zip(range(2), table, strict=False):
+            table._read({"index": row.index, "state": "waiting"})
