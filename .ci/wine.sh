@@ -55,7 +55,10 @@ boot() {
 
 case ${1-} in
 --setup)
-  [ -e "$root/unpacked" ] || unpack
+  {
+    flock 9
+    [ -e "$root/unpacked" ] || unpack 9>&-
+  } 9>"$home.lock"
   boot
   ;;
 --end) "${inside[@]}" "$WINESERVER" --kill || true ;;

@@ -20,7 +20,7 @@ need_tab() {
   GOFLAGS+=" -overlay=$BUILT/tab/overlay.json"
 }
 
-tab='go:cmd/sheaf-tab internal/tab .ci/browser/tab*.mjs go:examples'
+tab='go:cmd/sheaf-tab internal/tab .ci/browser/tab*.mjs go:examples internal/sandbox/testdata/*.wasm'
 
 tabs() { node .ci/browser/tab.mjs "$BUILT/tab/sheaf" "$@"; }
 
@@ -44,6 +44,7 @@ page() {
 check long same_results "$tab $SANDBOX"
 same_results() {
   need_tab
+  need mesa-vulkan-drivers libvulkan1
   step "programs give the same results in a browser"
   in_browser='TestOutcomes|TestEveryProgram|TestTraps|TestWhatAProgram|TestAProgramThatCanBeSaved|TestPieces$|TestNothingEscapes|TestExtreme|TestCallsCount|TestProductsHave'
   tests ./internal/sandbox -run "$in_browser" -args -long -browser chromium

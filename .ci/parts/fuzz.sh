@@ -35,9 +35,6 @@ client() { fuzz_in client; }
 check long publisher "$(inputs_in publisher)"
 publisher() { fuzz_in publisher; }
 
-check long commands "$(inputs_in cmd)"
-commands() { fuzz_in cmd; }
-
-elsewhere=('*_test.go' ':!'{coordinator,internal/lab,client,publisher,cmd})
+elsewhere=('*_test.go' ':!'{coordinator,internal/lab,client,publisher})
 check long others "$(inputs_in "${elsewhere[@]}")"
 others() { fuzz_in "${elsewhere[@]}"; }

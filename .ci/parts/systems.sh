@@ -13,7 +13,7 @@ vet() {
   done
 }
 
-check long products test:internal/matrix "$SANDBOX" go:cmd/sheaf-gpu
+check long products test:internal/matrix internal/matrix/browser "$SANDBOX" go:cmd/sheaf-gpu
 products() {
   need mesa-vulkan-drivers libvulkan1
   need_node

@@ -10,7 +10,7 @@ start_wine() {
   trap '.ci/wine.sh --end; rm -rf "$pc"' EXIT
   cat .ci/skips.txt .ci/skips-wine.txt >"$SKIPS"
   step "start Wine"
-  flock --close "$BUILT/wine.lock" .ci/wine.sh --setup
+  .ci/wine.sh --setup
 }
 
 wine='.ci/wine.sh .ci/skips-wine.txt internal/lab/wine go.mod'
@@ -36,14 +36,14 @@ own_code() {
     -run 'TestOutcomesOnRecord|TestTraps|TestDeepRecursion' ./internal/sandbox
 }
 
-check short guide "$wine $DESKTOP" test:cmd/sheaf-tray .ci/windows-guide.sh
+check short guide "$wine $DESKTOP" test:cmd/sheaf-tray .ci/windows-guide.sh internal/sandbox/testdata/steps.wasm
 guide() {
   start_wine
   step "the commands of the volunteer's guide, and the tray"
   .ci/windows-guide.sh
 }
 
-check long all_tests "$wine $for_windows $AGENT $LIBRARY" storage '*_test.go' cmd/sheaf/testdata
+check long all_tests "$wine $for_windows $AGENT $LIBRARY $NODE" storage '*_test.go' '*/testdata/*'
 all_tests() {
   start_wine
   step "all short tests"

@@ -25,12 +25,12 @@ jobs:
       parts: ${{ steps.list.outputs.parts }}
     steps:
       - uses: actions/checkout@v5
-      - id: list
+      - id: list # kubernetes:long needs cgroup v1, which these machines lack
         shell: bash
         env:
           FORMS: ${{ contains('push pull_request', github.event_name) && 'short' || 'short|long' }}
         run: |
-          parts=$(.ci/check.sh --list | awk -v forms="$FORMS" '$2 ~ forms {print $1 ":" $2}' | jq -Rnc '[inputs] | unique')
+          parts=$(.ci/check.sh --list | awk -v forms="$FORMS" '$2 ~ forms {print $1 ":" $2}' | jq -Rnc '[inputs] - ["kubernetes:long"] | unique')
           echo "parts=$parts" >>"$GITHUB_OUTPUT"
 
   part:

@@ -155,20 +155,32 @@ func (i interrupter) Write(b []byte) (int, error) {
 
 func TestAnInterruptedRunResumes(t *testing.T) {
 	o := newProject(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	if err := run(ctx, o, interrupter{"docs:links started", cancel}); err == nil {
-		t.Error("an interrupted run passed")
+	for _, fresh := range []bool{false, true} {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		interrupted := o
+		interrupted.fresh = fresh
+		if err := run(ctx, interrupted, interrupter{"docs:links started", cancel}); err == nil {
+			t.Error("an interrupted run passed")
+		}
+		expect(t, o, "links passed", "PASSED")
 	}
-	expect(t, o, "links passed", "PASSED")
 }
 
 func TestEditsDuringARunDoNotCount(t *testing.T) {
 	o := newProject(t)
 	write(t, "../hook", "echo >>README.md")
-	expect(t, o, "build passed, links FAILED, unit passed", "FAILED")
-	write(t, "../hook", "echo >>app/app.go")
+	expect(t, o, "build passed, links not run, unit passed", "INCOMPLETE")
+	write(t, "../hook", "echo >>app/app.go && git checkout app")
+	expect(t, o, "links not run", "INCOMPLETE")
+	write(t, "../hook", "echo >app/new.go")
 	expect(t, o, "links passed", "INCOMPLETE")
+}
+
+func TestAToolMustHaveAVersion(t *testing.T) {
+	o := newProject(t)
+	must(t, os.Remove("../tool"))
+	expect(t, o, "build passed, links FAILED, unit passed", "FAILED")
 }
 
 func TestEveryTestRunsOrHasAReason(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 const module = "github.com/sheafgrid/sheaf"
@@ -22,7 +23,8 @@ const module = "github.com/sheafgrid/sheaf"
 // tree is the checkout as it was at one moment, including files that are not committed yet.
 type tree struct {
 	commit   string
-	digests  map[string]string   // of each file's mode and contents
+	digests  map[string]string // of each file's mode and contents
+	modified map[string]time.Time
 	sources  map[string][]source // the Go files of each directory
 	resolved map[string][]string // by input
 }
@@ -52,7 +54,7 @@ func readTree() (*tree, error) {
 	if err := errors.Join(err, statusErr, listErr); err != nil {
 		return nil, err
 	}
-	t := &tree{strings.TrimSpace(commit), map[string]string{}, map[string][]source{}, map[string][]string{}}
+	t := &tree{strings.TrimSpace(commit), map[string]string{}, map[string]time.Time{}, map[string][]source{}, map[string][]string{}}
 	if changes != "" {
 		t.commit += " with uncommitted changes"
 	}
@@ -71,10 +73,22 @@ func (t *tree) add(name string) error {
 	}
 	text, err := os.ReadFile(name)
 	t.digests[name] = fmt.Sprintf("%o %x", info.Mode()&0o100, sha256.Sum256(text))
+	t.modified[name] = info.ModTime()
 	if path.Ext(name) == ".go" {
 		t.sources[path.Dir(name)] = append(t.sources[path.Dir(name)], parseSource(name, string(text)))
 	}
 	return err
+}
+
+// touched returns a file that has been written or removed since the tree was read, or "". Even an edit that was undone
+// may have gone into a program that the checks share.
+func (t *tree) touched() string {
+	for name, modified := range t.modified {
+		if info, err := os.Stat(name); err != nil || !info.ModTime().Equal(modified) {
+			return name
+		}
+	}
+	return ""
 }
 
 func parseSource(name, text string) source {

@@ -53,7 +53,7 @@ func (r *runner) forgetOldRecords() {
 	}
 }
 
-// save records that a check has passed, unless its inputs were edited while it ran. A torn record is not valid JSON.
+// save records that a check has passed, unless it has gained an input while it ran. A torn record is not valid JSON.
 func (r *runner) save(c *check) error {
 	now, err := readTree()
 	if err != nil {

@@ -55,6 +55,11 @@ func (r *runner) runAll(ctx context.Context, checks []*check) error {
 	if err := os.Chmod(r.built, 0o755); err != nil { // some checks run programs as other users
 		return err
 	}
+	for _, c := range checks {
+		if c.state == due {
+			_ = os.Remove(r.recordPath(c)) // an earlier pass, if there is one, must not hide a failure or an interruption
+		}
+	}
 	r.began = time.Now()
 	r.say("checking %s: %d checks to run, %d to reuse", r.tree.commit, len(named(checks, due)), len(named(checks, reused)))
 
@@ -106,7 +111,7 @@ func (r *runner) tail(c *check, count int) string {
 }
 
 func (r *runner) runCheck(ctx context.Context, c *check) {
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || r.tree.touched() != "" {
 		return
 	}
 	r.say("%s started", c)
@@ -117,7 +122,13 @@ func (r *runner) runCheck(ctx context.Context, c *check) {
 	}
 	versions := toolVersions{}
 	for _, command := range r.lines(c, "tools") {
-		versions.ask(command)
+		if versions.ask(command) == "" && err == nil {
+			err = fmt.Errorf("%s prints no version", command)
+		}
+	}
+	if name := r.tree.touched(); name != "" {
+		r.say("%s does not count, because %s changed during the run", c, name)
+		return
 	}
 	tests := slices.Compact(slices.Sorted(slices.Values(r.lines(c, "tests"))))
 	c.record = record{Commit: r.tree.commit, Took: time.Since(began), CPU: cpu, Tools: versions, Tests: tests}
@@ -126,7 +137,6 @@ func (r *runner) runCheck(ctx context.Context, c *check) {
 	}
 	if err != nil {
 		c.state = failed
-		_ = os.Remove(r.recordPath(c)) // an earlier pass, if there is one, must not hide this failure
 		r.say("%s FAILED: %v\n%s\nThe whole log is %s/log", c, err, r.tail(c, shownLines), r.workDir(c))
 		return
 	}

@@ -58,10 +58,10 @@ func (r *runner) verdict(checks []*check, all bool) error {
 	switch {
 	case named(checks, failed) != nil:
 		problems = append(problems, "To repeat what failed: .ci/run "+strings.Join(named(checks, failed), " "))
+	case r.tree.touched() != "" || !maps.Equal(now.digests, r.tree.digests):
+		word, problems = "INCOMPLETE", append(problems, "Files changed during the run. Run it again, in another clone if you want to keep editing.")
 	case named(checks, due) != nil:
 		word, problems = "INCOMPLETE", append(problems, "The run was interrupted. To resume it, repeat the command without --fresh.")
-	case !maps.Equal(now.digests, r.tree.digests):
-		word, problems = "INCOMPLETE", append(problems, "Files changed during the run. Run it again.")
 	case all:
 		problems = r.tree.untested(checks)
 	}
