@@ -92,7 +92,8 @@ func readOnEveryClient(t *testing.T, f *processes.Cluster, input []byte) (sent [
 			t.Fatal(err)
 		}
 	}
-	if _, err := f.Command(t.Context(), "job", "watch", job.String(), "--server", f.URLs()[0], "--account", filepath.Join(f.Dir, "n1", "operator.key")); err != nil {
+	// A sample would download the input too, and only the volunteers' copies are to be counted.
+	if _, err := f.Command(t.Context(), "job", "watch", job.String(), "--sample", "off", "--server", f.URLs()[0], "--account", filepath.Join(f.Dir, "n1", "operator.key")); err != nil {
 		t.Fatal(err)
 	}
 	for i, p := range f.Coordinators {

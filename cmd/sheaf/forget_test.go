@@ -217,7 +217,7 @@ func TestDisksAfterForgetting(t *testing.T) {
 	f.must(err)
 }
 
-// The input and the program of a forgotten job leave a real S3 server, and a mirror.
+// The input and the program of a forgotten job leave a bucket, and a mirror.
 func TestForgottenJobsLeaveBucketAndMirror(t *testing.T) {
 	server, dir := s3test.Start(t), t.TempDir()
 	n := startBucketNode(t, server, filepath.Join(dir, "n1"), 0)

@@ -240,8 +240,9 @@ func TestInputsOfStepsThatWaitAreKept(t *testing.T) {
 func TestACorrectionMarksWhatFollowed(t *testing.T) {
 	needsLong(t)
 	synctest.Test(t, func(t *testing.T) {
-		c, p, _ := chainFleet(t, 1)
+		c := coordinatortest.NewLegacy(t, 1)
 		defer c.Stop()
+		p := c.NewPublisher(1, program(t))
 		sweep := step(t, "sweep", "sleep", "sum", 0)
 		sweep.Job.Split.Range.To, sweep.Job.Reduce.FanIn = 2*state.ChunkTasks, 4096
 		sweep.Job.Check = task.Check{Replicate: 1, MaxAttempts: 20, Bound: task.MaxBound}

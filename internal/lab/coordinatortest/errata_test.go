@@ -21,7 +21,7 @@ import (
 func TestErrata(t *testing.T) {
 	needsLong(t)
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.New(t, 1)
+		c := coordinatortest.NewLegacy(t, 1)
 		defer c.Stop()
 		p := c.NewPublisher(1, program(t))
 		s := spec(t, 5*state.ChunkTasks, 1)

@@ -35,13 +35,17 @@ type sweepStory struct {
 }
 
 func tellSweep(t *testing.T, nodes int, story func(*testing.T, *sweepStory)) {
+	tellSweepOn(t, coordinatortest.New, nodes, story)
+}
+
+func tellSweepOn(t *testing.T, start func(testing.TB, int) *coordinatortest.Cluster, nodes int, story func(*testing.T, *sweepStory)) {
 	t.Chdir(t.TempDir())
 	synctest.Test(t, func(t *testing.T) {
 		program, err := fs.ReadFile(examples.Files(), "primes/count.wasm")
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := coordinatortest.New(t, nodes)
+		c := start(t, nodes)
 		defer c.Stop()
 		story(t, &sweepStory{c, t, program, c.NewPublisher(1, program), c.NewHost(1, func(k *task.Task) (task.Exit, map[string]string) {
 			if k.Index == 1 {
@@ -156,7 +160,7 @@ func TestFollowingATableSurvivesTheLeader(t *testing.T) {
 // A volunteer slips a few wrong results past the checks, and is found out after their release.
 func TestTablesHaveErrataApplied(t *testing.T) {
 	needsLong(t)
-	tellSweep(t, 1, func(t *testing.T, c *sweepStory) {
+	tellSweepOn(t, coordinatortest.NewLegacy, 1, func(t *testing.T, c *sweepStory) {
 		spec := c.spec("sweep", "")
 		spec.Args, spec.Check = []string{"{from}"}, task.Check{Replicate: 1, MaxAttempts: 20, Bound: task.MaxBound}
 		spec.Split = task.Split{Kind: task.SplitRange, Range: task.Range{To: 20_000, Step: 1}}
