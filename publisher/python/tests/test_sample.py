@@ -130,5 +130,5 @@ def test_a_bad_size_is_refused(connect):
 def test_zip_hears_of_a_withdrawn_row(connect):
     table = connect().map(square, n=range(2), chunksize=1).wait(PATIENCE)
     with pytest.raises(sheaf.Error, match="1 of the rows"):
-        for _, row in zip(range(2), table, strict=False):
+        for _, row in zip(range(2), table):
             table._read({"index": row.index, "state": "waiting"})
