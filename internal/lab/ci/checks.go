@@ -22,6 +22,7 @@ type check struct {
 
 	key    string // the hash of its inputs
 	state  state
+	port   int // the first of its own ports
 	record record
 }
 

@@ -177,6 +177,13 @@ func TestEditsDuringARunDoNotCount(t *testing.T) {
 	expect(t, o, "links passed", "INCOMPLETE")
 }
 
+func TestEachCheckHasItsOwnPorts(t *testing.T) {
+	o := newProject(t)
+	o.names = []string{"servers"}
+	write(t, ".ci/parts/servers.sh", `check short a . ; check short b . ; a() { mkdir "../$PORT" "../$((PORT + 6))"; }; b() { a; }`)
+	expect(t, o, "a passed, b passed", "PASSED")
+}
+
 func TestAToolMustHaveAVersion(t *testing.T) {
 	o := newProject(t)
 	must(t, os.Remove("../tool"))

@@ -22,6 +22,8 @@ const (
 	cleanUpTime   = 30 * time.Second
 	progressEvery = 2 * time.Minute
 	shownLines    = 200 // of a check's output
+	firstPort     = 7800
+	portsPerCheck = 10
 )
 
 // runner carries out one run.
@@ -55,7 +57,8 @@ func (r *runner) runAll(ctx context.Context, checks []*check) error {
 	if err := os.Chmod(r.built, 0o755); err != nil { // some checks run programs as other users
 		return err
 	}
-	for _, c := range checks {
+	for k, c := range checks {
+		c.port = firstPort + k*portsPerCheck
 		if c.state == due {
 			_ = os.Remove(r.recordPath(c)) // an earlier pass, if there is one, must not hide a failure or an interruption
 		}
@@ -158,7 +161,7 @@ func (r *runner) execute(ctx context.Context, c *check) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", checkScript, c.part, c.name)
-	cmd.Env = append(os.Environ(), "BUILT="+r.built, "OUTPUT="+work, fmt.Sprint("FRESH=", r.fresh))
+	cmd.Env = append(os.Environ(), "BUILT="+r.built, "OUTPUT="+work, fmt.Sprint("FRESH=", r.fresh), fmt.Sprint("PORT=", c.port))
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
