@@ -144,8 +144,12 @@ func (s *Trust) enforce(stage task.StageID, i uint64) {
 	s.work.revive(stage, i)
 	var wrong []uint32
 	for slot, a := range s.work.attemptsAt(stage, i) {
-		if a.State == AttemptReported && s.contradicts(slot, r) {
+		switch {
+		case a.State != AttemptReported:
+		case s.contradicts(slot, r):
 			wrong = append(wrong, slot)
+		case s.ConvictedAt(stage, a.Host) != nil && !s.confirms(slot, r): // an earlier ruling had confirmed it
+			s.work.void(slot)
 		}
 	}
 	s.condemn(wrong, r)

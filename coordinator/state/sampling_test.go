@@ -215,6 +215,22 @@ func TestASlowHostIsNotConvicted(t *testing.T) {
 	}
 }
 
+func TestAConvictedVoteFallsWithTheRulingThatConfirmedIt(t *testing.T) {
+	j := newSampledJob(t, 2)
+	j.attend(protocol.MaxStay)
+	j.compute(0, right, 10)
+	j.compute(1, wrong, 10)
+	other := ruling(0, wrong)
+	other.Rejects = true
+	if err := j.rule(publisher, ruling(0, right), ruling(1, right), other); err != nil {
+		t.Fatal(err)
+	}
+	j.compute(0, right, 20)
+	if j.value(0) != 0 {
+		t.Error("the vote of a convicted account made up the quorum")
+	}
+}
+
 func TestALuckySampleDoesNotHideAWrongFinalResult(t *testing.T) {
 	j := newSampledJob(t, 2)
 	j.compute(0, wrong, 10, 20)
