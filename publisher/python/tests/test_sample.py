@@ -78,8 +78,8 @@ def test_wrong_results_are_replaced(all_machines, connect, capsys, monkeypatch):
     table, in_order = cluster.map(square, n=range(4)), cluster.map(square, range(4))
     future = cluster.submit(square, 3)
     until(lambda: "came out differently" in capsys.readouterr().err)
-    all_machines.volunteer("honest1")
-    all_machines.volunteer("honest2")
+    for name in ("honest1", "honest2"):
+        all_machines.volunteer(name, "--cores", "2")
     assert sorted(row.result() for row in table) == table.results() == list(in_order) == SQUARES
     assert future.result(PATIENCE) == 9
 
@@ -102,25 +102,6 @@ def test_the_sample_is_reported_once(all_machines, connect, capsys):
     assert capsys.readouterr().err.count(SAMPLE_LINE) == 1
 
 
-def test_a_loop_need_not_wait_for_the_end(connect, monkeypatch):
-    def endless_unless_first(n):
-        while n:
-            pass
-        return "found"
-
-    monkeypatch.setattr(sheaf._table, "HOLD", 0.1)
-    table = connect(limits={"work": "100T"}).map(endless_unless_first, n=range(2), chunksize=1)
-    rows = iter(table)
-    assert next(rows).result() == "found"
-    assert table.state == "running"
-
-    table.cancel()
-    table._read({"index": 0, "state": "waiting"})  # what a conviction does
-    with pytest.raises(sheaf.Error, match="1 of the rows") as caught:
-        next(rows)
-    assert caught.value.code == "check_failed"
-
-
 def test_a_bad_size_is_refused(connect):
     with pytest.raises(sheaf.Error) as caught:
         connect(sample=-1).map(square, n=1)
@@ -132,3 +113,24 @@ def test_zip_hears_of_a_withdrawn_row(connect):
     with pytest.raises(sheaf.Error, match="1 of the rows"):
         for _, row in zip(range(2), table):
             table._read({"index": row.index, "state": "waiting"})
+
+
+# This test comes last, since the volunteers hear of the cancellation only minutes later.
+def test_a_loop_need_not_wait_for_the_end(connect, monkeypatch):
+    def endless_unless_first(n):
+        while n:
+            pass
+        return "found"
+
+    monkeypatch.setattr(sheaf._table, "HOLD", 0.1)
+    table = connect(limits={"work": "100T"}).map(endless_unless_first, n=range(2), chunksize=1)
+    until(lambda: table.rows(wait=False))  # tasks start in any order, so each volunteer needs a core for both
+    rows = iter(table)
+    assert next(rows).result() == "found"
+    assert table.state == "running"
+
+    table.cancel()
+    table._read({"index": 0, "state": "waiting"})  # what a conviction does
+    with pytest.raises(sheaf.Error, match="1 of the rows") as caught:
+        next(rows)
+    assert caught.value.code == "check_failed"
