@@ -114,8 +114,9 @@ func (c *Client) certifySweep(ctx context.Context, id task.JobID) (referee.Repor
 // confirm checks that the table shows the results that were sampled.
 func (t JobTable) confirm(report referee.Report) (err error) {
 	certified := report.Certified()
-	for _, j := range t.read {
-		if certified && !slices.ContainsFunc(report, func(f referee.Finding) bool { return f.Job == j.view.Job }) {
+	for k, j := range t.read {
+		// Only later jobs replace rows. The first may be a step that a running chain has just begun.
+		if k > 0 && certified && !slices.ContainsFunc(report, func(f referee.Finding) bool { return f.Job == j.view.Job }) {
 			return fmt.Errorf("%w: job %s has joined the sweep since it was sampled; try again", publisher.ErrAnswer, j.view.Job)
 		}
 		err = cmp.Or(err, report.Confirm(j.view.Job, func(f referee.Finding) bool {

@@ -34,10 +34,18 @@ func TestLongSweepIsListedCompletelyOrRefused(t *testing.T) {
 	}
 }
 
-func TestACertifiedTableHasNoUnsampledJob(t *testing.T) {
+func TestACertifiedTableHasNoUnsampledRetry(t *testing.T) {
 	report := referee.Report{{Job: task.JobID{1}, SampleView: protocol.SampleView{State: protocol.SampleCertified}}}
 	retry := &sweepJob{view: protocol.JobView{Job: task.JobID{2}}}
-	if err := (JobTable{read: []*sweepJob{retry}}).confirm(report); !errors.Is(err, publisher.ErrAnswer) {
+	first := &sweepJob{view: protocol.JobView{Job: task.JobID{1}}}
+	report[0].Root = new(task.Tree).Root()
+	if err := (JobTable{read: []*sweepJob{first}}).confirm(report); err != nil {
+		t.Errorf("the sampled job: %v", err)
+	}
+	if err := (JobTable{read: []*sweepJob{{}}}).confirm(report); err != nil {
+		t.Errorf("a chain's next step: %v", err)
+	}
+	if err := (JobTable{read: []*sweepJob{first, retry}}).confirm(report); !errors.Is(err, publisher.ErrAnswer) {
 		t.Errorf("got %v, want ErrAnswer", err)
 	}
 }
