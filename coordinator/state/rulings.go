@@ -81,7 +81,9 @@ func (c *Rule) apply(s *State) Answer {
 				s.Trust.convictAccount(stage, f.Index, host, f.Output, &Ruling{Arch: c.Rule.Arch})
 			}
 		}
-		s.Work.doubt(stage)
+	}
+	if len(c.Final) > 0 {
+		s.Work.doubt(stage, c.Final)
 	}
 	s.Work.tighten(stage, validation.Round(c.Rule.Round))
 	return Answer{}
@@ -98,14 +100,25 @@ func (s *Work) mayReopen(stage task.StageID, i uint64) bool {
 	return s.running(stage) && !s.certified(stage) && s.hasRecord(stage, i) && !s.taskReleased(stage, i)
 }
 
-// doubt withdraws the certificate of a stage that has a wrong final result, and has the stage searched for errata.
-func (s *Work) doubt(stage task.StageID) {
+// doubt withdraws the certificate of a stage that has wrong final results, and has the stage searched for errata.
+func (s *Work) doubt(stage task.StageID, wrong []FinalResult) {
 	x := s.editSampling(stage)
-	x.Doubted = true
+	x.Doubted, x.Contradicted = true, s.uncorrected(stage)
+	for _, f := range wrong {
+		if len(x.Contradicted) < protocol.MaxRulings && !slices.Contains(x.Contradicted, f.Index) {
+			x.Contradicted = append(x.Contradicted, f.Index)
+		}
+	}
 	if s.stageReleased(stage) {
 		x.Certificate = &protocol.Certificate{Refuted: true}
 	}
 	s.setRevised(stage, 0)
+}
+
+// uncorrected returns the final results that a referee has contradicted, and that have no erratum yet.
+func (s *Work) uncorrected(stage task.StageID) []uint64 {
+	contradicted := slices.Clone(s.stages.At(stage).Sampling.Contradicted)
+	return slices.DeleteFunc(contradicted, func(i uint64) bool { return s.trust.correction(stage, i) != nil })
 }
 
 // rule records a ruling and enforces it. A referee that has no answer does not overrule one that had.

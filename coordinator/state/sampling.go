@@ -32,6 +32,8 @@ type Sampling struct {
 	Veteran     task.Millis           `msgpack:"v,omitempty"` // when an experienced host last returned a result
 	Single      uint64                `msgpack:"s,omitempty"` // results that were accepted without their quorum
 	Doubted     bool                  `msgpack:"d,omitempty"` // a referee has contradicted a final result
+	// Contradicted lists up to protocol.MaxRulings of those results. It is replaced, but never modified.
+	Contradicted []uint64 `msgpack:"x,omitempty"`
 }
 
 // Sampled reports whether a job is certified by samples. Older jobs keep the rules in the files named legacy.
@@ -221,7 +223,7 @@ func (s *Work) certify(stage task.StageID, reopened uint64, c protocol.Certifica
 		return nil
 	}
 	x := s.editSampling(stage)
-	if x.Doubted && !c.Refuted && s.trust.Errata(stage) == 0 { // the sample has missed a result that is known to be wrong
+	if x.Doubted && !c.Refuted && (s.trust.Errata(stage) == 0 || len(s.uncorrected(stage)) > 0) { // a lucky sample
 		c = protocol.Certificate{Refuted: true}
 	}
 	x.Certificate, x.WrongAtMost = &c, validation.Round(c.Round).WrongAtMost(st.Count, c.Sample)

@@ -244,6 +244,28 @@ func TestALuckySampleDoesNotHideAWrongFinalResult(t *testing.T) {
 	}
 }
 
+func TestARefutationLastsUntilEveryWrongResultHasItsErratum(t *testing.T) {
+	j := newSampledJob(t, 2)
+	j.compute(0, wrong, 10, 20)
+	j.compute(1, wrong, 10, 20)
+	j.lead()
+	j.must(&state.Rule{Request: j.request(publisher), Rule: protocol.Rule{Job: j.id}, Final: []state.FinalResult{{Index: 0}, {Index: 1}}})
+	for i := range uint64(2) {
+		j.must(&state.Revise{Stage: j.stage, Next: i + 1, Index: task.Digest{1}, Exams: []state.Exam{{Index: i}}})
+		job, _ := j.s.Job(j.s.JobOf(j.stage))
+		exam := sampledJob{world: j.world, stage: j.s.CurrentStage(job.Exam)}
+		exam.compute(0, right, 30, 40)
+		j.lead()
+		j.must(&state.Conclude{Job: job.Exam, Errata: []state.Erratum{{Index: i, Now: ruling(i, right).Outcome}}})
+		if err := j.endSample(0, protocol.Certificate{Sample: 1}); err != nil {
+			t.Fatal(err)
+		}
+		if errata, c := j.s.Trust.Errata(j.stage), j.s.Stage(j.stage).Sampling.Certificate; errata != i+1 || c.Refuted != (i == 0) {
+			t.Errorf("after revision %d, there are %d errata, and the certificate is %+v", i+1, errata, c)
+		}
+	}
+}
+
 // The leader must be able to ask about every host, since most may not allow the project.
 func TestAStallNamesEveryTaker(t *testing.T) {
 	j := newSampledJob(t, 1)
