@@ -16,6 +16,9 @@ const (
 	ignoredWait  task.Millis = protocol.MaxRest + 30_000 // otherwise
 )
 
+// stallsAtOnce bounds the stalled jobs that one review looks into, since each takes a pass over thousands of hosts.
+const stallsAtOnce = 32
+
 // review keeps jobs from waiting for a particular volunteer or referee, and draws further spot checks after a sample has
 // failed. A job that asked for replicas gives them up only if convictions are the cause, and a referee is there to sample it.
 func (s *Sweeper) review(ctx context.Context) (bool, error) {
@@ -24,14 +27,18 @@ func (s *Sweeper) review(ctx context.Context) (bool, error) {
 		stall *state.Stall
 	}
 	var levels []level
-	now := s.node.Now()
+	now, first, stalls := s.node.Now(), s.resume, 0
 	s.node.View(func(st *state.State) {
-		for _, n := range st.ActiveJobs() {
+		for k, n := range st.ActiveJobs() {
 			j, spec := st.Job(n)
 			l := level{Review: state.Review{Stage: st.CurrentStage(n)}}
 			spotChecked := spec.CheckOf(st.Stage(l.Stage).Level).Bound > 0
-			if (j.Attempts > 0 || j.Of != 0) && now-j.Moved >= desertedWait && (spotChecked || st.Work.Attended(l.Stage, now)) {
+			idle := (j.Attempts > 0 || j.Of != 0) && now-j.Moved >= desertedWait
+			if k >= first && stalls < stallsAtOnce && idle && (spotChecked || st.Work.Attended(l.Stage, now)) {
 				l.stall = st.Trust.Stalled(l.Stage)
+			}
+			if l.stall != nil {
+				stalls, s.resume = stalls+1, k+1
 			}
 			if l.stall != nil && !spotChecked && l.stall.Convicted == 0 {
 				l.stall = nil
@@ -43,6 +50,9 @@ func (s *Sweeper) review(ctx context.Context) (bool, error) {
 			}
 		}
 	})
+	if stalls < stallsAtOnce {
+		s.resume = 0
+	}
 	for k := range levels {
 		l := &levels[k]
 		l.Single = l.Single || l.stall != nil && (len(l.stall.Takers) == 0 || s.callers != nil && s.callers.Deserted(l.stall))

@@ -54,6 +54,7 @@ type Sweeper struct {
 	maker   *dispatch.Tasks
 	callers *dispatch.Dispatcher // knows which machines call; nil: nobody knows them
 	turn    int                  // of the levels that are looked at for tasks to overtake
+	resume  int                  // the place among the active jobs where review goes on looking for stalls
 	log     *slog.Logger
 }
 

@@ -32,8 +32,10 @@ func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case,
 				}
 				c := caseOf(v, n, scope)
 				j, _ := v.Job(n)
-				if stall := v.Trust.Stalled(stage); stall != nil && stall.Convicted > j.Submitted-recently && now-j.Moved >= atStake(j, v.Stage(stage)) {
-					stalls[len(cases)], c.Deserted = stall, now-max(j.Submitted, j.Moved, stall.Convicted)
+				if !scope.Job.IsZero() && now-j.Moved >= atStake(j, v.Stage(stage)) { // a standing referee never gives up on a job
+					if stall := v.Trust.Stalled(stage); stall != nil && stall.Convicted > j.Submitted-recently {
+						stalls[len(cases)], c.Deserted = stall, now-max(j.Submitted, j.Moved, stall.Convicted)
+					}
 				}
 				cases = append(cases, c)
 			}
