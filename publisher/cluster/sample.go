@@ -81,8 +81,8 @@ func (c *Client) certify(ctx context.Context, jobs ...protocol.JobView) (referee
 			return nil, err
 		}
 		last = &checked{outcomes(jobs), report}
-		c.checked.Store(last)
 		if len(report) > 0 && report.Err() == nil {
+			c.checked.Store(last)
 			c.logf("%s", report)
 		}
 	}
@@ -97,7 +97,7 @@ type checked struct {
 
 func outcomes(jobs []protocol.JobView) (text string) {
 	for _, j := range jobs {
-		text += fmt.Sprintln(j.Job, j.State, j.ResultRoot, j.Errata, cmp.Or(j.Chain, &protocol.ChainView{}).Rounds)
+		text += fmt.Sprintln(j.Job, j.State, j.ResultRoot, j.Errata, referee.Refuted(j), cmp.Or(j.Chain, &protocol.ChainView{}).Rounds)
 	}
 	return text
 }
@@ -114,9 +114,8 @@ func (c *Client) certifySweep(ctx context.Context, id task.JobID) (referee.Repor
 // confirm checks that the table shows the results that were sampled.
 func (t JobTable) confirm(report referee.Report) (err error) {
 	certified := report.Certified()
-	for k, j := range t.read {
-		// Only later jobs replace rows. The first may be a step that a running chain has just begun.
-		if k > 0 && certified && !slices.ContainsFunc(report, func(f referee.Finding) bool { return f.Job == j.view.Job }) {
+	for _, j := range t.read {
+		if certified && !slices.ContainsFunc(report, func(f referee.Finding) bool { return f.Job == j.view.Job }) {
 			return fmt.Errorf("%w: job %s has joined the sweep since it was sampled; try again", publisher.ErrAnswer, j.view.Job)
 		}
 		err = cmp.Or(err, report.Confirm(j.view.Job, func(f referee.Finding) bool {

@@ -34,7 +34,7 @@ func TestLongSweepIsListedCompletelyOrRefused(t *testing.T) {
 	}
 }
 
-func TestACertifiedTableHasNoUnsampledRetry(t *testing.T) {
+func TestACertifiedTableHasNoUnsampledJob(t *testing.T) {
 	report := referee.Report{{Job: task.JobID{1}, SampleView: protocol.SampleView{State: protocol.SampleCertified}}}
 	retry := &sweepJob{view: protocol.JobView{Job: task.JobID{2}}}
 	first := &sweepJob{view: protocol.JobView{Job: task.JobID{1}}}
@@ -42,10 +42,17 @@ func TestACertifiedTableHasNoUnsampledRetry(t *testing.T) {
 	if err := (JobTable{read: []*sweepJob{first}}).confirm(report); err != nil {
 		t.Errorf("the sampled job: %v", err)
 	}
-	if err := (JobTable{read: []*sweepJob{{}}}).confirm(report); err != nil {
-		t.Errorf("a chain's next step: %v", err)
+	if err := (JobTable{read: []*sweepJob{retry}}).confirm(report); !errors.Is(err, publisher.ErrAnswer) {
+		t.Errorf("another job in its place: %v", err)
 	}
 	if err := (JobTable{read: []*sweepJob{first, retry}}).confirm(report); !errors.Is(err, publisher.ErrAnswer) {
 		t.Errorf("got %v, want ErrAnswer", err)
+	}
+}
+
+func TestARefutationOutdatesTheLatestReport(t *testing.T) {
+	with := func(v protocol.SampleView) string { return outcomes([]protocol.JobView{{Sample: &v}}) }
+	if with(protocol.SampleView{State: protocol.SampleCertified}) == with(protocol.SampleView{State: protocol.SampleRefuted}) {
+		t.Error("a client would go on calling the job certified")
 	}
 }

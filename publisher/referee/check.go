@@ -33,10 +33,17 @@ func (r *Referee) Check(ctx context.Context, views ...protocol.JobView) (report 
 			if k+1 < len(views) && len(f.Mismatches) > 0 && !hasLies(f.Mismatches) { // a later job of the sweep may retry them
 				f.State, f.Mismatches, f.Why = protocol.SampleUncertified, nil, "some of its failed tasks succeed on this machine"
 			}
-			if v.Chain != nil && f.Errata {
+			switch {
+			case v.Chain == nil || !f.Errata:
+			case j.Sample != nil:
 				f.State, f.Why = protocol.SampleRefuted, "Some final results were wrong. Errata do not reach the jobs that have read those, so submit the chain again with --watch"
+			case f.State == protocol.SampleCertified: // older errata rest on votes, so they refute nothing
+				f.State, f.Why = protocol.SampleUncertified, "its errata do not reach the chain's later jobs"
 			}
 			report = append(report, f)
+		}
+		if publisher.Running.Is(v.State) && report.Certified() { // a chain between two of its jobs
+			report = append(report, stillRunning(v.Job))
 		}
 	}
 	return report, nil
@@ -79,7 +86,7 @@ func (r *Referee) jobsOf(ctx context.Context, v protocol.JobView) (jobs []protoc
 func (r *Referee) heal(ctx context.Context, v protocol.JobView, b *budget, age time.Duration) (f Finding, err error) {
 	for range validation.LastRound + 1 {
 		f, err = r.checkJob(ctx, v, b, age)
-		f.Errata = v.Sample != nil && v.Errata > 0
+		f.Errata = v.Errata > 0
 		if err != nil || !f.correctable {
 			break
 		}
@@ -106,7 +113,7 @@ func (r *Referee) heal(ctx context.Context, v protocol.JobView, b *budget, age t
 // checkJob samples each level of a job, and tells the cluster what it does not know yet.
 func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, age time.Duration) (Finding, error) {
 	if publisher.Running.Is(v.State) {
-		return Finding{Job: v.Job, SampleView: protocol.SampleView{State: protocol.SamplePending}, Why: "it is still running"}, nil
+		return stillRunning(v.Job), nil
 	}
 	j, err := r.openJob(ctx, v)
 	if err != nil {
@@ -116,7 +123,7 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 	f := newFinding(v.Job, j.spec)
 	if !publisher.Done.Is(v.State) {
 		f.Why = "it did not finish"
-		if v.Sample != nil && v.Sample.State == protocol.SampleRefuted {
+		if Refuted(v) {
 			x := j.state(uint8(len(v.Levels) - 1))
 			f.State, f.Mismatches, f.Why = protocol.SampleRefuted, x.Wrong, cmp.Or(x.Why, "The job was stopped, because its wrong results could not be replaced")
 		}
@@ -126,7 +133,7 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 		return f, fmt.Errorf("%w: job %s lacks some levels", publisher.ErrAnswer, v.Job)
 	}
 	below, announced, told := task.Digest{}, true, cmp.Or(v.Sample, &protocol.SampleView{})
-	refuted := told.State == protocol.SampleRefuted && v.Errata == 0 // a luckier sample cannot undo that
+	var news []protocol.EndSample
 	j.corrected, f.Roots = v.Errata > 0, Roots(v)
 	for level, l := range v.Levels {
 		s := &sampler{job: j, level: uint8(level), failed: validation.Round(told.Round)}
@@ -150,21 +157,34 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 			} else if !f.correctable {
 				f.Why = "The results are final, and the cluster cannot correct these. Make sure that the program does not depend on the date or on chance, and submit the job again with --watch. To read these results anyway, add --sample off"
 			}
-		case x.Sample > 0 && !refuted && (!announced || v.Sample.State != protocol.SampleCertified):
+		case x.Sample > 0 && (!announced || v.Sample.State != protocol.SampleCertified):
 			certificate := protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round)}
-			_, _ = j.account.Call(ctx, protocol.PurposeEndSample, protocol.EndSample{Job: j.id, Level: s.level, Certificate: certificate}) // only for other readers
+			news = append(news, protocol.EndSample{Job: j.id, Level: s.level, Certificate: certificate})
 		}
 		if x.Sample == 0 { // the levels above rest on this one
 			break
 		}
 	}
-	healed := !refuted && f.State == protocol.SampleCertified && f.Unchecked == 0
-	if told.State == protocol.SampleRefuted && !healed && len(f.Mismatches) == 0 {
+	// A luckier sample cannot undo a refutation. That takes errata, and a reduction that has taken them in.
+	if f.State == protocol.SampleCertified && (!Refuted(v) || v.Errata > 0 && f.Unchecked == 0) {
+		for _, end := range news {
+			_, _ = j.account.Call(ctx, protocol.PurposeEndSample, end) // the next command tries again
+		}
+		if Refuted(v) { // only the cluster knows whether every wrong result has its erratum
+			v, err = r.jobView(ctx, v.Job)
+		}
+	}
+	if Refuted(v) && len(f.Mismatches) == 0 {
 		f.SampleView, f.Why = *told, "A referee found wrong results. Run this command on that machine with --sample N, or submit the job again"
 	} else if f.State == protocol.SampleUncertified && f.Why != errUnstable.Error() {
 		f.Why += ". To try again, here or on another machine, run sheaf job fetch with --sample N"
 	}
 	return f, err
+}
+
+// Refuted reports whether the cluster knows of wrong results that have not been corrected.
+func Refuted(v protocol.JobView) bool {
+	return v.Sample != nil && v.Sample.State == protocol.SampleRefuted
 }
 
 // Roots returns the roots of a job's first and last levels.

@@ -46,6 +46,18 @@ func newFinding(id task.JobID, spec *task.JobSpec) Finding {
 	return Finding{Job: id, Spec: spec, SampleView: protocol.Unsampled(spec)}
 }
 
+func stillRunning(id task.JobID) Finding {
+	return Finding{Job: id, SampleView: protocol.SampleView{State: protocol.SamplePending}, Why: "it is still running"}
+}
+
+// risk returns the share of the job's results that can be wrong.
+func (f *Finding) risk() float64 {
+	if f.State != protocol.SampleCertified {
+		return 1
+	}
+	return float64(f.WrongAtMost) / float64(f.Tasks)
+}
+
 // add includes the sample of one level.
 func (f *Finding) add(level uint8, x levelRecord) {
 	f.Why, f.Mismatches, f.Replaced = cmp.Or(f.Why, x.Why), append(f.Mismatches, x.Wrong...), f.Replaced+len(x.Suspects)-len(x.Wrong)
@@ -102,7 +114,7 @@ func (r Report) String() string {
 		if f.State == protocol.SampleCertified {
 			certified++
 		}
-		if cmp.Or(cmp.Compare(f.WrongAtMost*weakest.Tasks, weakest.WrongAtMost*f.Tasks), cmp.Compare(f.Unchecked, weakest.Unchecked)) > 0 {
+		if cmp.Or(cmp.Compare(f.risk(), weakest.risk()), cmp.Compare(f.Unchecked, weakest.Unchecked)) > 0 {
 			weakest = f
 		}
 	}
