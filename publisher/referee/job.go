@@ -58,12 +58,7 @@ func (r *Referee) openJob(ctx context.Context, v protocol.JobView) (*job, error)
 		return nil, err
 	}
 	j := r.newJob(v.Job, spec, r.clusterResults(v.Job, spec))
-	err = os.MkdirAll(recordDir(), 0o700)
-	for err == nil || errors.Is(err, fsutil.ErrLocked) && pace.Sleep(ctx, pollEvery/10) {
-		if j.unlock, err = fsutil.Lock(recordPath(v.Job) + ".lock"); err == nil {
-			break
-		}
-	}
+	j.unlock, err = r.lockRecord(ctx, v.Job)
 	if ctx.Err() != nil {
 		j.close()
 		return nil, ctx.Err()
@@ -74,6 +69,22 @@ func (r *Referee) openJob(ctx context.Context, v protocol.JobView) (*job, error)
 	rec.Spec, rec.Seed = task.Sum(encoded), cmp.Or(rec.Seed, j.record.Seed)
 	j.record, j.strict = rec, spec.Check.Bound > 0 && (v.Strict || rec.Strict || !publisher.HasDefaultBound(spec))
 	return j, nil
+}
+
+// lockRecord waits for the lock on a job's record, and says so if that takes a while.
+func (r *Referee) lockRecord(ctx context.Context, id task.JobID) (unlock func() error, err error) {
+	if err := os.MkdirAll(recordDir(), 0o700); err != nil {
+		return nil, err
+	}
+	const pause = pollEvery / 10
+	for waited := pause; ; waited += pause {
+		if unlock, err = fsutil.Lock(recordPath(id) + ".lock"); !errors.Is(err, fsutil.ErrLocked) || !pace.Sleep(ctx, pause) {
+			return unlock, err
+		}
+		if waited == grace {
+			r.Say("Waiting for another command on this machine, which is sampling job %s. If that command is suspended, resume or end it.", id)
+		}
+	}
 }
 
 // edit changes a level's record, and saves it at once if that is important, and otherwise now and then.

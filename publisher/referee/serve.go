@@ -336,8 +336,10 @@ func inBackground(ctx context.Context, fn func(context.Context)) (stop func()) {
 func (r *Referee) Follow(ctx context.Context, v protocol.JobView) (stop func()) {
 	return inBackground(ctx, func(ctx context.Context) {
 		if v.Sample != nil || v.Chain != nil && r.account.Remote.Contact().View.Samples {
-			if err := r.Serve(ctx, protocol.Scope{Job: v.Job}); ctx.Err() == nil {
-				r.Say("This machine cannot be the referee of job %s: %v.", v.Job, err)
+			for again := true; again; again = v.Chain != nil && r.awaitNextStep(ctx, v.Job) {
+				if err := r.Serve(ctx, protocol.Scope{Job: v.Job}); ctx.Err() == nil {
+					r.Say("This machine cannot be the referee of job %s: %v.", v.Job, err)
+				}
 			}
 			return
 		}
@@ -350,4 +352,26 @@ func (r *Referee) Follow(ctx context.Context, v protocol.JobView) (stop func()) 
 			(&sampler{job: j}).precompute(ctx)
 		}
 	})
+}
+
+// awaitNextStep waits until a chain begins another step, which this machine may be able to repeat. It reports false if
+// no step is left, or if ctx ends.
+func (r *Referee) awaitNextStep(ctx context.Context, chain task.JobID) bool {
+	for before := -1; before != 0 && pace.Sleep(ctx, pollEvery); {
+		v, err := r.jobView(ctx, chain)
+		if err != nil || v.Chain == nil {
+			continue
+		}
+		left := 0
+		for _, step := range v.Chain.Steps {
+			if len(step.Rounds) == 0 {
+				left++
+			}
+		}
+		if left < before {
+			return true
+		}
+		before = left
+	}
+	return false
 }

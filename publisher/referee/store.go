@@ -12,8 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/singleflight"
-
 	"github.com/sheafgrid/sheaf/internal/cachedir"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/hashing"
@@ -38,7 +36,7 @@ var ErrMissing = errors.New("one of its programs or inputs is not available")
 type store struct {
 	account *account.Account
 	offered sync.Map // of task.Digest to publisher.Blob
-	turns   singleflight.Group
+	busy    sync.Map // of task.Digest to a channel, which is closed when a task's turn ends
 }
 
 // opener opens one possible source of a file.
@@ -54,14 +52,21 @@ func (s *store) offer(blobs []publisher.Blob) {
 
 // open returns a program or an input, which it first copies from a local file or downloads if necessary.
 // Tasks that need the same file take turns, so that it is downloaded once.
-func (s *store) open(ctx context.Context, d task.Digest, limit int64) (file io.ReadCloser, err error) {
-	for file == nil && err == nil {
-		_, _, _ = s.turns.Do(d.String(), func() (any, error) {
-			file, err = s.fetch(ctx, d, limit)
-			return nil, nil
-		})
+func (s *store) open(ctx context.Context, d task.Digest, limit int64) (io.ReadCloser, error) {
+	turn := make(chan struct{})
+	defer close(turn)
+	for {
+		other, busy := s.busy.LoadOrStore(d, turn)
+		if !busy {
+			defer s.busy.Delete(d)
+			return s.fetch(ctx, d, limit)
+		}
+		select {
+		case <-other.(chan struct{}):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
-	return file, err
 }
 
 func (s *store) fetch(ctx context.Context, d task.Digest, limit int64) (io.ReadCloser, error) {

@@ -1,6 +1,8 @@
 package referee
 
 import (
+	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -20,8 +22,12 @@ func TestASharedInputIsDownloadedOnce(t *testing.T) {
 	}
 	input := []byte("an input of every task")
 	var downloads atomic.Int32
+	started, finish := make(chan struct{}), make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		downloads.Add(1)
+		if downloads.Add(1) == 1 {
+			close(started)
+		}
+		<-finish
 		w.Write(input)
 	}))
 	defer server.Close()
@@ -43,6 +49,13 @@ func TestASharedInputIsDownloadedOnce(t *testing.T) {
 			file.Close()
 		})
 	}
+	<-started
+	late, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := s.open(late, task.Sum(input), smallFile); !errors.Is(err, context.Canceled) {
+		t.Errorf("a task that is out of time got %v", err)
+	}
+	close(finish)
 	tasks.Wait()
 	if n := downloads.Load(); n != 1 {
 		t.Errorf("the input was downloaded %d times", n)
