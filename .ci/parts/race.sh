@@ -16,8 +16,11 @@ check short detector . 'except:*.md' except:docs except:.ci
 detector() {
   need_compilers
   need libc6-dev mesa-vulkan-drivers libvulkan1 vulkan-validationlayers dbus-daemon systemd binutils llvm-14 zsh fish
+  # By default, each of the scripts' commands would sleep for a second, and a race in a background process would go unnoticed.
+  export GORACE='atexit_sleep_ms=0 halt_on_error=1'
   step "race detector, in all packages that start goroutines"
   quiet='/(task|task/charter|task/sheaves|validation|examples|examples/mnist/tests|deploy/python|publisher/(params|table|plot)|internal/(wasm|carbon|native)|internal/lab/(wasmtest|statebench|trust|fleet|virtual|script|volunteers)|coordinator/(state|schedule|ledgerlog/audit)|client/(plan|update)|internal/sandbox/wasi)$'
   mapfile -t packages < <(go list ./... | grep -vE "$quiet")
   race "${packages[@]}"
+  CGO_ENABLED=1 cached_tests -race -run TestFrozenState ./coordinator/state # its only test with two goroutines
 }

@@ -68,11 +68,15 @@ func (r *runner) verdict(checks []*check, all bool) error {
 	if problems == nil {
 		word = "PASSED"
 	}
+	command := []string{".ci/run"}
+	if r.fresh {
+		command = append(command, "--fresh")
+	}
 	fmt.Fprintln(r.out)
 	printChecks(r.out, checks)
 	fmt.Fprintln(r.out, strings.Join(problems, "\n"))
 	fmt.Fprintf(r.out, "Verdict of %s for %s: %s after %s (%d passed, %d reused, %d failed, %d not run)\n",
-		strings.Join(append([]string{".ci/run"}, r.names...), " "), r.tree.commit, word, clock(time.Since(r.began)),
+		strings.Join(append(command, r.names...), " "), r.tree.commit, word, clock(time.Since(r.began)),
 		len(named(checks, passed)), len(named(checks, reused)), len(named(checks, failed)), len(named(checks, due)))
 	if problems != nil {
 		return errFailed
