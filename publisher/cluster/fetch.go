@@ -65,10 +65,7 @@ func (c *Client) Download(ctx context.Context, j protocol.JobView, dir string, o
 	if err != nil {
 		return nil, err
 	}
-	if refuted == nil && j.Sample != nil { // older errata rest on votes, and never changed the exit code
-		return f, refuseErrata(report)
-	}
-	return f, refuted
+	return f, cmp.Or(refuted, refuseErrata(j, report))
 }
 
 func (c *Client) download(ctx context.Context, from publisher.Source, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {

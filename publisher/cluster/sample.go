@@ -146,10 +146,11 @@ func (s sampledSource) Spec(ctx context.Context, id task.JobID) ([]byte, error) 
 	return encoded, cmp.Or(err, s.report.Confirm(id, func(f referee.Finding) bool { return reflect.DeepEqual(spec, f.Spec) }))
 }
 
-// refuseErrata returns an error if a job has errata, since they do not change the fetched files.
-func refuseErrata(report referee.Report) error {
+// refuseErrata returns an error if a job has errata, since they do not change the fetched files. The errata of older
+// jobs rest on votes, and have never been an error.
+func refuseErrata(j protocol.JobView, report referee.Report) error {
 	for _, f := range report {
-		if f.Errata {
+		if f.Job == j.Job && f.Errata && j.Sample != nil {
 			return fmt.Errorf("the fetched files of job %s are %w: a sample found wrong results, which were already final. "+
 				"The corrections are in the errata directory, and sheaf job table applies them", f.Job, publisher.ErrWrongResults)
 		}

@@ -56,3 +56,16 @@ func TestARefutationOutdatesTheLatestReport(t *testing.T) {
 		t.Error("a client would go on calling the job certified")
 	}
 }
+
+func TestOnlyAJobsOwnConfirmedErrataFailAFetch(t *testing.T) {
+	report := referee.Report{{Job: task.JobID{1}, SampleView: protocol.SampleView{Errata: true}}}
+	for name, j := range map[string]protocol.JobView{
+		"own":     {Job: task.JobID{1}, Sample: &protocol.SampleView{}},
+		"older":   {Job: task.JobID{1}},
+		"another": {Job: task.JobID{2}, Sample: &protocol.SampleView{}},
+	} {
+		if err := refuseErrata(j, report); (err != nil) != (name == "own") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
