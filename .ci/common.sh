@@ -5,6 +5,7 @@
 # builds with and without cgo. Nothing here reads DWARF, which takes a tenth of the compiler's time.
 export TAGS=netgo,osusergo
 export GOFLAGS="-trimpath -buildvcs=false -tags=$TAGS -gcflags=all=-dwarf=false -ldflags=-w" CGO_ENABLED=0 DEBIAN_FRONTEND=noninteractive
+GOFLAGS+=" '-toolexec=env GOGC=400'" # the compiler otherwise spends a sixth of its time collecting garbage
 export CI_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf-test
 export TOOLS=$CI_CACHE/tools RELEASED=$CI_CACHE/released
 unset "${!SHEAF_@}"
@@ -28,10 +29,7 @@ once() {
   } 8>"$BUILT/$1.lock"
 }
 
-# compile ARGUMENT...: the go command, for builds only. Its tools otherwise spend much of their time collecting garbage.
-compile() { GOGC=400 go "$@"; }
-
-need_sheaf() { once sheaf compile build -o "$BUILT" ./cmd/sheaf; }
+need_sheaf() { once sheaf go build -o "$BUILT" ./cmd/sheaf; }
 
 # strictly go test ARGUMENT...: also fails if a pattern after -run or -skip matches nothing, or if a test is skipped for a
 # reason that is not in .ci/skips.txt.
@@ -77,7 +75,7 @@ need() {
 
 fetch_lists() { once lists flock "$BUILT/apt.lock" apt-get update -qq; }
 
-install_tool() { GOBIN="$TOOLS" once "tool-${1//\//-}" compile install "$1"; }
+install_tool() { GOBIN="$TOOLS" once "tool-${1//\//-}" go install "$1"; }
 
 need_staticcheck() { install_tool honnef.co/go/tools/cmd/staticcheck@v0.8.2; } # calls itself 2026.2.2
 
@@ -122,7 +120,7 @@ unpack_release() {
 
 build_release() {
   unpack_release "$1" "$RELEASED/$1"
-  compile build -C "$RELEASED/$1" -o sheaf.new ./cmd/sheaf
+  go build -C "$RELEASED/$1" -o sheaf.new ./cmd/sheaf
   mv "$RELEASED/$1"/{sheaf.new,sheaf}
 }
 

@@ -11,7 +11,7 @@ build_tab() {
   TAB_OUT=$BUILT/tab internal/tab/build.sh
   printf '{"Replace": {"%s": "%s", "%s": "%s"}}' {"$PWD/internal/tab/built","$BUILT/tab"}/sheaf.wasm.br \
     {"$PWD/internal/tab/built","$BUILT/tab"}/wasm_exec.js >"$BUILT/tab/overlay.json"
-  compile build -overlay="$BUILT/tab/overlay.json" -o "$BUILT/tab" ./cmd/sheaf
+  go build -overlay="$BUILT/tab/overlay.json" -o "$BUILT/tab" ./cmd/sheaf
 }
 
 need_tab() {

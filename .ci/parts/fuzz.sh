@@ -19,7 +19,7 @@ fuzz_in() {
   local package target targets
   for package in $(packages_in "$@"); do
     step "$package"
-    compile test -c -vet=off -fuzz=. -o "$OUTPUT/fuzz.test" "./$package"
+    go test -c -vet=off -fuzz=. -o "$OUTPUT/fuzz.test" "./$package"
     targets=$(env --chdir "$package" "$OUTPUT/fuzz.test" -test.list '^Fuzz')
     for target in $targets; do fuzz "$package" "$OUTPUT/fuzz.test" "$target"; done
   done

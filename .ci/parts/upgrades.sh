@@ -15,7 +15,7 @@ rolling() {
 
   last=$(releases | tail -n 1)
   step "$last reads the same state from a log"
-  compile test -C "$RELEASED/$last" -vet=off -c -o "$BUILT/state.test" ./coordinator/state
+  go test -C "$RELEASED/$last" -vet=off -c -o "$BUILT/state.test" ./coordinator/state
   tests ./coordinator/state -run TestTheLastReleaseReadsTheSame -args -released "$BUILT/state.test"
 }
 
