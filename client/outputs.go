@@ -215,12 +215,7 @@ func (f *spooled) settle(d task.Digest) error {
 }
 
 func hasDigest(path string, want task.Digest) bool {
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	_, got, err := hashing.Read(f)
+	_, got, err := hashing.File(path)
 	return err == nil && got == want
 }
 

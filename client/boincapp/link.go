@@ -12,6 +12,7 @@ import (
 	"unsafe"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 
 // The client and the application share eight channels. These are the places of the three that are used.
@@ -136,7 +137,7 @@ func (p *progress) change(f func()) {
 	f()
 }
 
-func (p *progress) cpu() time.Duration { return p.before + p.now.CPU + ownCPU() }
+func (p *progress) cpu() time.Duration { return p.before + p.now.CPU + child.CPUTime() }
 
 func (p *progress) expect(tasks int) { p.change(func() { p.tasks = tasks }) }
 

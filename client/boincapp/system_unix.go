@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"syscall"
-	"time"
 )
 
 const memoryFile = "boinc_mmap_file"
@@ -33,11 +32,4 @@ func watchProcess(pid int) (gone func() bool) {
 		return func() bool { return os.Getppid() != pid }
 	}
 	return func() bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) }
-}
-
-// ownCPU is the processor time of this process, without its children's.
-func ownCPU() time.Duration {
-	var u syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // it fails only for a wrong argument
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

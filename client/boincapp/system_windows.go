@@ -3,7 +3,6 @@ package boincapp
 import (
 	"errors"
 	"fmt"
-	"time"
 	"unsafe"
 
 	"golang.org/x/sys/windows"
@@ -46,12 +45,4 @@ func watchProcess(pid int) (gone func() bool) {
 		event, err := windows.WaitForSingleObject(process, 0)
 		return err == nil && event == windows.WAIT_OBJECT_0
 	}
-}
-
-// ownCPU is the processor time of this process, without its children's.
-func ownCPU() time.Duration {
-	var born, ended, kernel, user windows.Filetime
-	_ = windows.GetProcessTimes(windows.CurrentProcess(), &born, &ended, &kernel, &user) // a process may always ask about itself
-	ticks := func(t windows.Filetime) int64 { return int64(t.HighDateTime)<<32 | int64(t.LowDateTime) }
-	return time.Duration(ticks(kernel)+ticks(user)) * 100 * time.Nanosecond
 }

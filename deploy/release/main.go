@@ -23,7 +23,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 func main() {
@@ -116,7 +115,7 @@ func release(keyFile, version, dir string) error {
 		} else if !slices.Contains([]string{update.PythonRuntime, update.PythonLicenses, update.Licenses}, f.Name) {
 			continue
 		}
-		if f.Size, f.SHA256, err = digest(filepath.Join(dir, e.Name())); err != nil {
+		if f.Size, f.SHA256, err = hashing.File(filepath.Join(dir, e.Name())); err != nil {
 			return err
 		}
 		if strings.TrimSuffix(installedAs, ".exe") == m.Program {
@@ -155,13 +154,4 @@ func release(keyFile, version, dir string) error {
 // publicFile is the public half of a key, as minisign reads it.
 func publicFile(key minisign.PrivateKey) []byte {
 	return fmt.Appendf(nil, "untrusted comment: the key that signed this release\n%s\n", key.Public())
-}
-
-func digest(path string) (size int64, sum task.Digest, err error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return 0, sum, err
-	}
-	defer f.Close()
-	return hashing.Read(f)
 }

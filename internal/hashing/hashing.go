@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"hash"
 	"io"
+	"os"
 
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -32,4 +33,14 @@ func Read(r io.Reader) (int64, task.Digest, error) {
 	h := New()
 	_, err := io.Copy(h, r)
 	return h.Size, h.Digest(), err
+}
+
+// File returns the size and the digest of a file.
+func File(path string) (int64, task.Digest, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return 0, task.Digest{}, err
+	}
+	defer f.Close()
+	return Read(f)
 }

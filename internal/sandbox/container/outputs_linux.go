@@ -133,19 +133,9 @@ func sameContent(a, b string) bool {
 	if errA != nil || errB != nil || infoA.Size() != infoB.Size() {
 		return false
 	}
-	digestA, errA := digestOf(a)
-	digestB, errB := digestOf(b)
+	_, digestA, errA := hashing.File(a)
+	_, digestB, errB := hashing.File(b)
 	return errA == nil && errB == nil && digestA == digestB
-}
-
-func digestOf(path string) (task.Digest, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return task.Digest{}, err
-	}
-	defer f.Close()
-	_, digest, err := hashing.Read(f)
-	return digest, err
 }
 
 // outputPath returns the path under which a file is returned. Version 2 escapes the characters that Windows forbids, as

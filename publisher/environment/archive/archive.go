@@ -15,6 +15,8 @@ import (
 
 	"github.com/klauspost/compress/zip"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
 // Visitor is called for each entry. The entry's name is clean, but may still lead out of the archive.
@@ -70,7 +72,7 @@ func WalkZip(ctx context.Context, file string, visit Visitor) error {
 			return err
 		}
 		h := &tar.Header{Name: path.Clean(f.Name), Size: int64(f.UncompressedSize64), Mode: int64(f.Mode().Perm())}
-		err = errors.Join(visit(h, interruptible{content, ctx.Err}), content.Close())
+		err = errors.Join(visit(h, pace.Interruptible(ctx, content)), content.Close())
 		if err != nil {
 			return err
 		}
@@ -89,7 +91,7 @@ func WalkZstd(ctx context.Context, r io.Reader, visit Visitor) error {
 }
 
 func walkTar(ctx context.Context, r io.Reader, visit Visitor) error {
-	entries := tar.NewReader(interruptible{r, ctx.Err})
+	entries := tar.NewReader(pace.Interruptible(ctx, r))
 	for {
 		h, err := entries.Next()
 		if err == io.EOF {
@@ -103,17 +105,4 @@ func walkTar(ctx context.Context, r io.Reader, visit Visitor) error {
 			return err
 		}
 	}
-}
-
-// interruptible is a reader that fails once err does.
-type interruptible struct {
-	io.Reader
-	err func() error
-}
-
-func (r interruptible) Read(b []byte) (int, error) {
-	if err := r.err(); err != nil {
-		return 0, err
-	}
-	return r.Reader.Read(b)
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/sheafgrid/sheaf/internal/hashing"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 )
 
@@ -25,7 +26,7 @@ type installer interface {
 
 // openArchive checks an archive's digest, and reads its metadata.
 func openArchive(ctx context.Context, file string, r recipe) (installer, error) {
-	digest, err := hashFile(file)
+	_, digest, err := hashing.File(file)
 	switch {
 	case err != nil:
 		return nil, err

@@ -156,7 +156,7 @@ func (r *frameReader) Close() error {
 // openVerified checks a frame before it is read, because a reader that meets damage stops short of the end.
 func (c cache) openVerified(f frame) (*os.File, error) {
 	path := c.framePath(f)
-	digest, err := hashFile(path)
+	_, digest, err := hashing.File(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -165,14 +165,4 @@ func (c cache) openVerified(f frame) (*os.File, error) {
 		return nil, fmt.Errorf("the cached file %s was damaged or deleted; run the command again to rebuild it", path)
 	}
 	return os.Open(path)
-}
-
-func hashFile(path string) (task.Digest, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return task.Digest{}, err
-	}
-	defer file.Close()
-	_, digest, err := hashing.Read(file)
-	return digest, err
 }
