@@ -1,22 +1,24 @@
-package protocol
+package protocol_test
 
 import (
 	"math"
 	"testing"
+
+	"github.com/sheafgrid/sheaf/protocol"
 )
 
 // A core that computes a thousand million instructions in a second draws 5 watts.
 func TestElectricity(t *testing.T) {
 	const hour = 3600 * 1000 // credits that it earns
-	took := ModelElectricity(1, 2*hour, 2*hour*400)
-	took.Add(ModelElectricity(1, 2*hour, 2*hour*200))
+	took := protocol.ModelElectricity(1, 2*hour, 2*hour*400)
+	took.Add(protocol.ModelElectricity(1, 2*hour, 2*hour*200))
 	e := took.Energy()
 	for _, k := range []struct{ got, want float64 }{{e.Total, 0.02}, {e.Each, 0.01}, {e.Grams, 3}} {
 		if math.Abs(k.got-k.want) > 1e-6 || !e.Estimated {
 			t.Errorf("got %+v, want 0.02 kWh, 0.01 and 3 g for each of two results", e)
 		}
 	}
-	if e := ModelElectricity(0, 5, 5).Energy(); e != nil {
+	if e := protocol.ModelElectricity(0, 5, 5).Energy(); e != nil {
 		t.Errorf("nothing was accepted, and each result took %+v", e)
 	}
 }
@@ -32,7 +34,7 @@ func TestEnergyText(t *testing.T) {
 		{0.00125, 1234.5, "1.2 Wh and 1.2 kg of CO2e"},
 		{1.5, 9.96, "1.5 kWh and 10 g of CO2e"},
 	} {
-		if got := (&Energy{Each: k.each, Grams: k.grams}).String(); got != k.want {
+		if got := (&protocol.Energy{Each: k.each, Grams: k.grams}).String(); got != k.want {
 			t.Errorf("%v kWh and %v g became %s, want %s", k.each, k.grams, got, k.want)
 		}
 	}

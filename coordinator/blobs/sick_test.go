@@ -26,15 +26,16 @@ func returnResults(t *testing.T, leader *netNode, host, results int) (digests []
 			size = storage.MaxSmallSize + 1
 		}
 		output := content(host*results+i, size)
+		digest := task.Sum(output)
 		list := storage.SmallOf(output[:20])
 		list.Group = uint64(i + 1)
-		err := errors.Join(leader.put(t.Context(), output), leader.In(blobs.Outputs).Keep(t.Context(), task.Sum(output)),
+		err := errors.Join(leader.put(t.Context(), output), leader.In(blobs.Outputs).Keep(t.Context(), digest),
 			leader.In(blobs.Outputs).PutBatch(t.Context(), []storage.Small{list}))
 		if err != nil {
 			t.Errorf("R1: two of three nodes are healthy: %v", err)
 			break
 		}
-		digests = append(digests, task.Sum(output))
+		digests = append(digests, digest)
 		time.Sleep(100 * time.Millisecond)
 	}
 	return digests

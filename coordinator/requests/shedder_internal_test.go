@@ -25,35 +25,27 @@ func TestShedding(t *testing.T) {
 			leave func()
 		}
 		var queue []waiting
-		due := make([]time.Time, hosts) // when each host comes next; a second after its answer
-		for i := range due {
-			due[i] = time.Now().Add(time.Duration(rnd.Int64N(int64(time.Second))))
+		due := map[int]int{} // how many hosts come in each millisecond
+		for range hosts {
+			due[1+rnd.IntN(1000)]++
 		}
-		inside := map[int]int{} // place in the queue's order of coming: which host
-		came := 0
 		var done, sent int
 		var longest time.Duration
 		for ms := range 60_000 {
 			if ms == 30_000 {
 				done, sent, longest = 0, 0, 0
 			}
-			now := time.Now()
-			for i := range due {
-				if due[i].IsZero() || due[i].After(now) {
-					continue
-				}
+			for range due[ms] {
 				leave, err := s.enter()
 				if err == nil {
-					inside[came], due[i] = i, time.Time{}
 					queue = append(queue, waiting{time.Now(), leave})
-					came++
 					continue
 				}
 				var no *protocol.Error
 				if !errors.As(err, &no) || no.Code != protocol.CodeOverloaded || no.RetryMillis < 250 {
 					t.Fatalf("sent away with %v", err)
 				}
-				due[i] = time.Now().Add(time.Duration(no.RetryMillis) * time.Millisecond)
+				due[ms+int(no.RetryMillis)]++
 				sent++
 			}
 			if len(queue) > 0 { // one each millisecond
@@ -61,9 +53,7 @@ func TestShedding(t *testing.T) {
 				queue = queue[1:]
 				first.leave()
 				longest = max(longest, time.Since(first.since))
-				k := came - len(queue) - 1
-				due[inside[k]] = time.Now() // at once again
-				delete(inside, k)
+				due[ms+1]++ // the host comes back at once
 				done++
 			}
 			time.Sleep(time.Millisecond)

@@ -66,7 +66,7 @@ func (s *Store) Put(ctx context.Context, digest task.Digest, size int64, r io.Re
 	}
 	body := storage.NewBody(digest, size, r)
 	buf := make([]byte, min(max(size, 1), storage.ChunkSize))
-	var all []byte
+	all := make([]byte, 0, min(size, 16*storage.ChunkSize)) // the size may be a lie
 	for {
 		part, err := body.Next(ctx, buf)
 		if err == io.EOF {
