@@ -1,6 +1,5 @@
 // Package slow keeps tests that take several seconds out of a plain
-// go test ./..., which must finish in four minutes on two cores. CI runs them
-// on every commit.
+// "go test". CI runs them on every commit.
 package slow
 
 import (
