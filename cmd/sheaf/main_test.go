@@ -26,6 +26,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/volunteer"
 	"github.com/sheafgrid/sheaf/examples"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
 	"github.com/sheafgrid/sheaf/internal/lab/certtest"
 	"github.com/sheafgrid/sheaf/internal/lab/freeport"
@@ -80,6 +81,8 @@ func TestScripts(t *testing.T) {
 // given holds the ports that scripts have been given. A script may use its port long after the port was found free.
 var given sync.Map
 
+var goCache = sync.OnceValues(func() ([]byte, error) { return exec.Command("go", "env", "GOCACHE").Output() })
+
 // scriptsIn returns the environment and the commands for the scripts in dir. They share compiled WebAssembly.
 func scriptsIn(t *testing.T, dir string) testscript.Params {
 	code := t.TempDir()
@@ -100,7 +103,7 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 				}
 			}
 			if !wine.Running() { // for programs that a script builds; Wine has no go command
-				cache, err := exec.Command("go", "env", "GOCACHE").Output()
+				cache, err := goCache()
 				if err != nil {
 					return err
 				}
@@ -170,6 +173,7 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 			"heavy":        heavy,
 			"lavapipe":     lavapipe,
 			"image":        makeImage,
+			"lock":         holdLock,
 		},
 	}
 }
@@ -191,6 +195,13 @@ func makeImage(ts *testscript.TestScript, _ bool, args []string) {
 	files, err := imagetest.Tools(args[1:]...)
 	ts.Check(err)
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), imagetest.Tar(files...), 0o644))
+}
+
+// holdLock locks a file until the script ends.
+func holdLock(ts *testscript.TestScript, _ bool, args []string) {
+	unlock, err := fsutil.Lock(ts.MkAbs(args[0]))
+	ts.Check(err)
+	ts.Defer(func() { _ = unlock() })
 }
 
 // exits runs a command that must end with a code other than 0.

@@ -115,7 +115,9 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 	if publisher.Running.Is(v.State) {
 		return stillRunning(v.Job), nil
 	}
-	j, err := r.openJob(ctx, v)
+	timed, stop := new(budget).spend(ctx, age, false) // waiting must not shorten the sample
+	j, err := r.openJob(ctx, timed, v)
+	stop()
 	if err != nil {
 		return Finding{}, err
 	}
@@ -128,6 +130,10 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 			f.State, f.Mismatches, f.Why = protocol.SampleRefuted, x.Wrong, cmp.Or(x.Why, "The job was stopped, because its wrong results could not be replaced")
 		}
 		return f, nil
+	}
+	if j.busy {
+		v, err = r.jobView(ctx, v.Job)
+		return j.foundSoFar(v), err
 	}
 	if len(v.Levels) != int(j.spec.Levels()) {
 		return f, fmt.Errorf("%w: job %s lacks some levels", publisher.ErrAnswer, v.Job)
@@ -180,6 +186,21 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 		f.Why += ". To try again, here or on another machine, run sheaf job fetch with --sample N"
 	}
 	return f, err
+}
+
+// foundSoFar returns the finding for a busy job. It certifies nothing, but includes any wrong results that are known.
+func (j *job) foundSoFar(v protocol.JobView) Finding {
+	f := newFinding(j.id, j.spec)
+	for level, l := range v.Levels {
+		if x := j.state(uint8(level)); x.Root == l.Root || v.Errata > 0 {
+			f.Mismatches = append(f.Mismatches, x.Wrong...)
+		}
+	}
+	f.Why = "another command on this machine is still sampling it. To wait for that, add --sample N"
+	if len(f.Mismatches) > 0 || Refuted(v) {
+		f.State, f.Why = protocol.SampleRefuted, "Try again when the other command that is sampling it has ended"
+	}
+	return f
 }
 
 // Refuted reports whether the cluster knows of wrong results that have not been corrected.

@@ -29,6 +29,7 @@ type job struct {
 	spec      *task.JobSpec
 	strict    bool // the sample must show the job's bound
 	corrected bool // it has errata
+	busy      bool // another command holds the record, so no sample may be drawn
 	results   results
 	unlock    func() error // nil if the record is not saved
 
@@ -47,8 +48,8 @@ func (r *Referee) newJob(id task.JobID, spec *task.JobSpec, from results) *job {
 }
 
 // openJob prepares a cluster's job, and takes over its record. It waits while another command on this machine is
-// sampling the job. The caller must close the job.
-func (r *Referee) openJob(ctx context.Context, v protocol.JobView) (*job, error) {
+// sampling the job. If timed ends first, and the user is not patient, the job is marked as busy. The caller must close it.
+func (r *Referee) openJob(ctx, timed context.Context, v protocol.JobView) (*job, error) {
 	encoded, err := r.specOf(ctx, v)
 	if err != nil {
 		return nil, err
@@ -58,16 +59,20 @@ func (r *Referee) openJob(ctx context.Context, v protocol.JobView) (*job, error)
 		return nil, err
 	}
 	j := r.newJob(v.Job, spec, r.clusterResults(v.Job, spec))
-	j.unlock, err = r.lockRecord(ctx, v.Job)
+	j.unlock, err = r.lockRecord(timed, v.Job)
+	j.busy = errors.Is(err, fsutil.ErrLocked)
 	if ctx.Err() != nil {
 		j.close()
 		return nil, ctx.Err()
-	} else if err != nil {
+	} else if err != nil && !j.busy {
 		r.unsaved(err)
 	}
 	rec := loadRecord(v.Job)
 	rec.Spec, rec.Seed = task.Sum(encoded), cmp.Or(rec.Seed, j.record.Seed)
 	j.record, j.strict = rec, spec.Check.Bound > 0 && (v.Strict || rec.Strict || !publisher.HasDefaultBound(spec))
+	if j.busy && j.patient() {
+		return r.openJob(ctx, ctx, v)
+	}
 	return j, nil
 }
 

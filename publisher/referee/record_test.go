@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
@@ -57,5 +58,26 @@ func TestSampleOptionsKeepAnExplicitBound(t *testing.T) {
 	j.strict = true
 	if got, want := r.size(j, 0, 0), validation.Round(0).SampleFor(10_000, spec.Check.Bound); got != want {
 		t.Errorf("the sample has %d tasks, want %d", got, want)
+	}
+}
+
+func TestABusyJobStillReportsWrongResults(t *testing.T) {
+	spec := &task.JobSpec{Split: task.Split{Kind: task.SplitRange, Range: task.Range{To: 10, Step: 1}}}
+	j := New(nil, Config{}).newJob(task.JobID{}, spec, nil)
+	wrong, replaced := task.Digest{1}, task.Digest{2}
+	*j.record.level(0) = levelRecord{Root: wrong, Wrong: []Mismatch{{Index: 7}}}
+	for name, c := range map[string]struct {
+		root    task.Digest
+		told    *protocol.SampleView
+		refuted bool
+	}{
+		"only the record knows":  {wrong, nil, true},
+		"only the cluster knows": {replaced, &protocol.SampleView{State: protocol.SampleRefuted}, true},
+		"they were replaced":     {replaced, &protocol.SampleView{State: protocol.SampleCertified}, false},
+	} {
+		got := Report{j.foundSoFar(protocol.JobView{Sample: c.told, Levels: []protocol.LevelView{{Root: c.root}}})}
+		if got.Certified() || (got.Err() != nil) != c.refuted {
+			t.Errorf("%s: got %+v", name, got[0])
+		}
 	}
 }

@@ -194,7 +194,7 @@ func (h *hearing) open(ctx context.Context) (err error) {
 	if h.view, err = h.jobView(ctx, h.id); err != nil {
 		return err
 	}
-	j, err := h.openJob(ctx, h.view)
+	j, err := h.openJob(ctx, ctx, h.view)
 	if err != nil {
 		return err
 	}
@@ -343,7 +343,7 @@ func (r *Referee) Follow(ctx context.Context, v protocol.JobView) (stop func()) 
 			}
 			return
 		}
-		j, err := r.openJob(ctx, v)
+		j, err := r.openJob(ctx, ctx, v)
 		if err != nil {
 			return
 		}
