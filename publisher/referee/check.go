@@ -86,7 +86,7 @@ func (r *Referee) jobsOf(ctx context.Context, v protocol.JobView) (jobs []protoc
 func (r *Referee) heal(ctx context.Context, v protocol.JobView, b *budget, age time.Duration) (f Finding, err error) {
 	for range validation.LastRound + 1 {
 		f, err = r.checkJob(ctx, v, b, age)
-		f.Errata = v.Errata > 0
+		f.Errata, f.single = v.Errata > 0, v.Single
 		if err != nil || !f.correctable {
 			break
 		}
@@ -100,7 +100,7 @@ func (r *Referee) heal(ctx context.Context, v protocol.JobView, b *budget, age t
 		b.renew()
 		before := v.Errata
 		if v, err = r.jobView(ctx, v.Job); err != nil || v.Errata == before {
-			f.Why = "The errata are not ready. To wait for them, run this command again with --sample N"
+			f.Why = fmt.Sprintf("The errata are not ready yet. Run this command again, and add --sample %d to lift its time limit", validation.DefaultSample(f.Tasks))
 			if obstacle != nil && !errors.Is(obstacle, context.DeadlineExceeded) {
 				f.Why = "This machine could not confirm the errata: " + obstacle.Error()
 			}

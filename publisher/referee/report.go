@@ -40,6 +40,7 @@ type Finding struct {
 	Roots       task.RoundRoots `json:"-"` // as released; set only by Check
 	SpecChecked bool            `json:"-"` // see checkSpec; set only by CheckFolder
 	correctable bool            // the cluster can issue errata for the mismatches
+	single      uint64          // see protocol.JobView.Single
 }
 
 func newFinding(id task.JobID, spec *task.JobSpec) Finding {
@@ -106,11 +107,12 @@ func (r Report) Err() error {
 
 // String says in one line what the samples show, unless Err has more to say.
 func (r Report) String() string {
-	var sample, tasks uint64
+	var sample, tasks, single uint64
 	var replaced, certified int
 	weakest := r[0]
 	for _, f := range r {
 		sample, tasks, replaced = sample+f.Sample, tasks+f.Tasks, replaced+f.Replaced
+		single += f.single
 		if f.State == protocol.SampleCertified {
 			certified++
 		}
@@ -129,6 +131,9 @@ func (r Report) String() string {
 	}
 	if replaced > 0 {
 		text += fmt.Sprintf(". Earlier samples found %s, since replaced", terminal.Plural(replaced, "wrong result"))
+	}
+	if single > 0 {
+		text += fmt.Sprintf(". After liars were excluded, no second account was left to repeat %s", terminal.Plural(single, "task"))
 	}
 	return "Sample on this machine: " + text + "."
 }

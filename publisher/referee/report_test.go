@@ -17,3 +17,12 @@ func TestARunningJobIsTheWeakest(t *testing.T) {
 		t.Errorf("got %q", line)
 	}
 }
+
+func TestTheSummarySaysIfReplicationWasGivenUp(t *testing.T) {
+	if got := (Report{{single: 2}, {single: 3}}).String(); !strings.Contains(got, "no second account was left to repeat 5 tasks") {
+		t.Errorf("got %q", got)
+	}
+	if got := (Report{{}}).String(); strings.Contains(got, "second account") {
+		t.Errorf("got %q", got)
+	}
+}
