@@ -1,14 +1,6 @@
 # shellcheck shell=bash
 # The race detector. Go's test cache limits it to the packages that have changed since it last ran, or that import one.
 
-# These libraries only compute, on memory of their own, and watching them would take much of the time.
-unwatched=(
-  github.com/tetratelabs/wazero/internal/engine/wazevo/{frontend,ssa,backend/...}
-  github.com/oasisprotocol/curve25519-voi/{curve,internal}/... crypto/internal/fips140/{edwards25519/...,nistec/...,bigmod,mlkem}
-  github.com/alecthomas/kong regexp/syntax image/png compress/flate
-)
-for pattern in "${unwatched[@]}"; do GOFLAGS+=" '-gcflags=$pattern=-dwarf=false -race=false'"; done
-
 # The race detector makes everything five to ten times slower. Left out are tests that do one
 # thing after the other very often: damage at every bit, a crash at every write, programs of every
 # kind. With the detector in it the process that starts a native program runs out of memory now and then.
