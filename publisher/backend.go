@@ -79,7 +79,7 @@ func (s Status) Err() error {
 	}
 	switch {
 	case s.State == Cancelled && j.Sample != nil && j.Sample.State == protocol.SampleRefuted:
-		return fmt.Errorf("job %s is %w: a referee found wrong results that could not be replaced, and stopped the job", j.Job, ErrWrongResults)
+		return fmt.Errorf("job %s is %w: a referee stopped it, because its wrong results could not be replaced or only convicted volunteers were left", j.Job, ErrWrongResults)
 	case j.Reason != "":
 		return CodeCancelled.Errorf("job %s was cancelled by an operator. Reason: %s", j.Job, terminal.Printable(j.Reason))
 	case s.State == Cancelled:

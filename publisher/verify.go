@@ -43,7 +43,7 @@ func Verify(ctx context.Context, dir string, options VerifyOptions) (*Report, er
 	defer root.Close()
 	m, damaged, err := readManifest(root)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: there is no %s in %s, so nothing was fetched into it", ErrManifest, manifestName, dir)
+		return nil, fmt.Errorf("%w: there is no %s in %s; specify a directory downloaded with: sheaf job fetch ID --out DIR --server URL", ErrManifest, manifestName, dir)
 	}
 	v := &verifier{root: root, report: &Report{}}
 	switch {
