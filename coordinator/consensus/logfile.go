@@ -178,10 +178,10 @@ func cutTorn(f types.WritableFile) error {
 		}
 		whole = next
 	}
-	end := len(bytes.TrimRight(b[whole:], "\x00"))
-	if end == 0 {
+	if bytes.Count(b[whole:], []byte{0}) == len(b)-whole { // much faster than trimming a mostly empty file
 		return nil
 	}
+	end := len(bytes.TrimRight(b[whole:], "\x00"))
 	if _, err := f.WriteAt(make([]byte, end), int64(whole)); err != nil {
 		return fmt.Errorf("clearing an interrupted write: %w", err)
 	}
