@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -48,6 +49,38 @@ func readTime(ctx *kong.DecodeContext, target reflect.Value) error {
 		}
 	}
 	target.SetInt(int64(d))
+	return nil
+}
+
+// readNumber replaces the parser's own readers, whose errors speak of Go's types.
+func readNumber(ctx *kong.DecodeContext, target reflect.Value) error {
+	var text string
+	err := ctx.Scan.PopValueInto("number", &text)
+	if err != nil {
+		return err
+	}
+	expected := "a whole number"
+	switch bits := target.Type().Bits(); {
+	case target.CanInt():
+		var n int64
+		n, err = strconv.ParseInt(text, 0, bits)
+		target.SetInt(n)
+	case target.CanUint():
+		var n uint64
+		n, err = strconv.ParseUint(text, 0, bits)
+		target.SetUint(n)
+		expected += " that is not negative"
+	default:
+		var n float64
+		n, err = strconv.ParseFloat(text, bits)
+		target.SetFloat(n)
+		expected = "a number, such as 0.5 or 1e-3"
+	}
+	if errors.Is(err, strconv.ErrRange) {
+		return fmt.Errorf("%s is out of range", text)
+	} else if err != nil {
+		return fmt.Errorf("expected %s, but got %q", expected, text)
+	}
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,22 +64,25 @@ func TestPartOfTheGrammar(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, command := range parser.Model.Children {
-		help := func(grammar any) string {
-			var out bytes.Buffer
-			p, err := newParser(grammar, &out, &out, func(int) {})
-			if err != nil {
-				t.Fatal(err)
-			}
-			_, _ = p.Parse([]string{"--help", command.Name}) // it goes on after the help, since nothing ends it
-			return out.String()
+	var out bytes.Buffer
+	help := func(p *kong.Kong, words []string) string {
+		out.Reset()
+		p.Stdout, p.Stderr = &out, &out
+		_, _ = p.Parse(append([]string{"--help"}, words...)) // it goes on after the help, since nothing ends it
+		return out.String()
+	}
+	for commands := slices.Clone(parser.Model.Children); len(commands) > 0; commands = append(commands[1:], commands[0].Children...) {
+		words := strings.Fields(commands[0].FullPath())[1:]
+		grammar, json := grammarFor(append([]string{"--json"}, words...))
+		part, err := newParser(grammar, &out, &out, func(int) {})
+		if err != nil {
+			t.Fatalf("%s: %v", words, err)
 		}
-		part, json := grammarFor([]string{"--json", command.Name})
-		if _, whole := part.(*commands); whole || *json {
-			t.Errorf("%s: the grammar is %T", command.Name, part)
+		if len(part.Model.Children) != 1 || *json {
+			t.Errorf("%s: the grammar is %T", words, grammar)
 		}
-		if got, want := help(part), help(&commands{}); got != want || !strings.Contains(got, command.Name) {
-			t.Errorf("%s: its help is\n%s\nwant\n%s", command.Name, got, want)
+		if got, want := help(part, words), help(parser, words); got != want || !strings.Contains(got, words[0]) {
+			t.Errorf("%s: its help is\n%s\nwant\n%s", words, got, want)
 		}
 	}
 	for _, args := range [][]string{nil, {"--help"}, {"jbo"}, {"json"}} {

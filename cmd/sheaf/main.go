@@ -90,28 +90,32 @@ func isBusy(args []string) bool {
 	return i >= 0 && (args[i] == "coordinator" || args[i] == "bench")
 }
 
-// grammarFor is the part of the grammar that a command line is about: putting all of it together takes longer than most
-// commands do. It is all of it where no command is named, or one that there is not: for the help, and for what was
-// meant instead.
+// grammarFor returns the part of the grammar that a command line names, since building all of it takes longer than most
+// commands do.
 func grammarFor(args []string) (grammar any, json *bool) {
-	all := &commands{}
-	i := slices.IndexFunc(args, func(a string) bool { return !strings.HasPrefix(a, "-") })
-	if i < 0 {
-		return all, &all.JSON
+	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
+		args = args[1:]
 	}
-	t := reflect.TypeFor[commands]()
-	flag, _ := t.FieldByName("JSON")
-	named, ok := t.FieldByNameFunc(func(name string) bool {
-		field, _ := t.FieldByName(name)
-		return cmp.Or(field.Tag.Get("name"), strings.ToLower(name)) == args[i] && name != flag.Name
-	})
-	if !ok {
-		return all, &all.JSON
+	part := reflect.New(narrow(reflect.TypeFor[commands](), args))
+	return part.Interface(), part.Elem().FieldByName("JSON").Addr().Interface().(*bool)
+}
+
+// narrow returns a group of commands with only the one that the words name. If they name none, it returns the whole
+// group, which the help and the suggestions need.
+func narrow(group reflect.Type, words []string) reflect.Type {
+	if len(words) == 0 || reflect.PointerTo(group).NumMethod() > 0 { // a new type would lack the methods
+		return group
 	}
-	part := reflect.New(reflect.StructOf([]reflect.StructField{
-		{Name: flag.Name, Type: flag.Type, Tag: flag.Tag}, {Name: named.Name, Type: named.Type, Tag: named.Tag},
-	}))
-	return part.Interface(), part.Elem().Field(0).Addr().Interface().(*bool)
+	var kept []reflect.StructField
+	for field := range group.Fields() {
+		if _, isCommand := field.Tag.Lookup("cmd"); !isCommand {
+			kept = append(kept, field)
+		} else if cmp.Or(field.Tag.Get("name"), strings.ToLower(field.Name)) == words[0] {
+			field.Type = narrow(field.Type, words[1:])
+			return reflect.StructOf(append(kept, field))
+		}
+	}
+	return group
 }
 
 // newParser reads command lines into a grammar.
@@ -119,6 +123,9 @@ func newParser(grammar any, stdout, stderr io.Writer, exit func(code int), overr
 	screen := &app{Stdout: stdout}
 	if _, people := screen.Width(); people {
 		stdout = screen.StdoutFile() // kong needs the file itself to measure the terminal
+	}
+	for kind := reflect.Int; kind <= reflect.Float64; kind++ {
+		overrides = append(overrides, kong.KindMapper(kind, kong.MapperFunc(readNumber)))
 	}
 	parser, err := kong.New(grammar, append([]kong.Option{
 		kong.Name("sheaf"), kong.Description(description), kong.Writers(stdout, stderr),

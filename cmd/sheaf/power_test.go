@@ -55,7 +55,8 @@ func says(ts *testscript.TestScript, _ bool, args []string) {
 		ts.Fatalf("usage: says REGEXP COMMAND...")
 	}
 	want := regexp.MustCompile("(?m)" + args[0])
-	for end := time.Now().Add(3 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(3 * time.Minute); ; {
+		began := time.Now()
 		ts.Check(ts.Exec(args[1], args[2:]...))
 		if want.MatchString(ts.ReadFile("stdout")) {
 			return
@@ -63,5 +64,6 @@ func says(ts *testscript.TestScript, _ bool, args []string) {
 		if time.Now().After(end) {
 			ts.Fatalf("it does not say %q", args[0])
 		}
+		time.Sleep(max(100*time.Millisecond, 2*time.Since(began))) // asking must not starve what it waits for
 	}
 }
