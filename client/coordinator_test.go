@@ -95,8 +95,9 @@ func newCoordinator(t testing.TB) *coordinator {
 func (c *coordinator) blob(b []byte) task.Digest {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.blobs[task.Sum(b)] = b
-	return task.Sum(b)
+	digest := task.Sum(b)
+	c.blobs[digest] = b
+	return digest
 }
 
 // task queues a task that runs a program with arguments, changed at will, and

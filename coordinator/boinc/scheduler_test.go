@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,8 +46,11 @@ func must[T any](v T, err error) T {
 	return v
 }
 
+// projectKeys are made once, since RSA keys take longer than most of these tests.
+var projectKeys = sync.OnceValue(func() formats.Keys { return formats.Keys{must(formats.NewKey()), must(formats.NewKey())} })
+
 func withProject(t *testing.T, nodes int, story func(p project), changes ...func(*coordinator.Parts)) {
-	keys := formats.Keys{must(formats.NewKey()), must(formats.NewKey())}
+	keys := slices.Clone(projectKeys())
 	signed := must(formats.Sign(t.Context(), t.TempDir(), keys, []formats.Program{{Platform: linux, Meter: wasm.NewestMeter, Bytes: []byte("sheaf")}}))
 	module := must(fs.ReadFile(examples.Files(), "primes/count.wasm"))
 	synctest.Test(t, func(t *testing.T) {
