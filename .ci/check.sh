@@ -5,13 +5,14 @@
 #   check.sh PART NAME   runs one check
 # shellcheck source=/dev/null disable=SC2317 # the parts call check
 set -euo pipefail
+shopt -s extglob
 . .ci/common.sh
 . .ci/subjects.sh
 
 if [ "$1" = --list ]; then
-  check() { echo "$(basename "$part" .sh) $* $part .ci/check.sh .ci/common.sh .ci/skips.txt go:internal/lab/stricttest"; }
-  # The longest parts start first.
-  for part in $(printf '%s\n' .ci/parts/{releases,tests,race,python,science,*}.sh | awk '!seen[$0]++'); do
+  check() { echo "$(basename "$part" .sh) $* $part .ci/check.sh .ci/common.sh .ci/go-tool.sh .ci/skips.txt go:internal/lab/stricttest"; }
+  # The long builds start first, so that they use the time in which other checks wait. kubernetes needs their release.
+  for part in $(printf '%s\n' .ci/parts/{releases,science,!(kubernetes),kubernetes}.sh | awk '!seen[$0]++'); do
     [ ! -e "$part" ] || (. "$part")
   done
   exit

@@ -4,8 +4,8 @@
 # All builds use these flags, so that they share what Go has compiled: -trimpath between clones, and the tags between
 # builds with and without cgo. Nothing here reads DWARF, which takes a tenth of the compiler's time.
 export TAGS=netgo,osusergo
-export GOFLAGS="-trimpath -buildvcs=false -tags=$TAGS -gcflags=all=-dwarf=false -ldflags=-w" CGO_ENABLED=0 DEBIAN_FRONTEND=noninteractive
-GOFLAGS+=" '-toolexec=env GOGC=400'" # the compiler otherwise spends a sixth of its time collecting garbage
+SHARED_FLAGS="-trimpath -buildvcs=false -tags=$TAGS -gcflags=all=-dwarf=false -ldflags=-w '-toolexec=\"$PWD/.ci/go-tool.sh\"'"
+export GOFLAGS=$SHARED_FLAGS CGO_ENABLED=0 DEBIAN_FRONTEND=noninteractive
 export CI_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf-test
 export TOOLS=$CI_CACHE/tools RELEASED=$CI_CACHE/released
 unset "${!SHEAF_@}"
@@ -34,7 +34,7 @@ need_sheaf() { once sheaf go build -o "$BUILT" ./cmd/sheaf; }
 # strictly go test ARGUMENT...: also fails if a pattern after -run or -skip matches nothing, or if a test is skipped for a
 # reason that is not in .ci/skips.txt.
 strictly() {
-  once stricttest env -u GOOS -u GOARCH -u CC CGO_ENABLED=0 go build -o "$BUILT" ./internal/lab/stricttest
+  once stricttest env -u GOOS -u GOARCH -u CC CGO_ENABLED=0 GOFLAGS="$SHARED_FLAGS" go build -o "$BUILT" ./internal/lab/stricttest
   "$BUILT/stricttest" "${SKIPS:-.ci/skips.txt}" "$@"
 }
 
@@ -54,6 +54,9 @@ scripts() { printf '^TestScripts$/^%s$\n' "$@" | paste -sd '|'; }
 
 # marked CALL PATH...: a pattern for the tests whose first line is that call.
 marked() { git grep --untracked -h -B1 "$1\$" -- "${@:2}" | sed -n 's/^func \(Test[A-Za-z0-9]*\).*/^\1$/p' | paste -sd '|'; }
+
+# for_browser COMMAND...: uses the flags of internal/tab/build.sh, so that Go compiles for browsers only once.
+for_browser() { GOOS=js GOARCH=wasm GOFLAGS='-trimpath -buildvcs=false' "$@"; }
 
 # files PATHSPEC...: also lists files that are not committed yet, as the runner does.
 files() { git ls-files --cached --others --exclude-standard -- "$@"; }

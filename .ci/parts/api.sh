@@ -5,6 +5,7 @@ exposed=(task/charter task/sheaves publisher/table publisher/cpython internal/wa
 
 check short exports go:publisher go:validation .ci/api
 exports() {
+  need_sheaf # or two checks would compile the same packages
   install_tool golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
   module=github.com/sheafgrid/sheaf
   for release in $(releases); do

@@ -31,7 +31,7 @@ first_minute() {
   [ "$(wc -c <"$BUILT/tab/sheaf.wasm.br")" -lt 2000000 ] || fail "the browser client must stay under 2 MB"
   tabs first
   node .ci/browser/tab.mjs "$BUILT/sheaf" --browser firefox first
-  GOOS=js GOARCH=wasm tests -exec "$(go env GOROOT)/lib/wasm/go_js_wasm_exec" ./client/journal
+  for_browser tests -exec "$(go env GOROOT)/lib/wasm/go_js_wasm_exec" ./client/journal
 }
 
 check short page "$DESKTOP" .ci/browser/page.mjs go:examples

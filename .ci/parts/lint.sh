@@ -19,11 +19,11 @@ golang() {
   step "vet"
   need_sheaf # or both would compile the same packages
   go vet ./...
-  GOOS=js GOARCH=wasm go vet ./cmd/sheaf-tab ./client/journal ./internal/remote/http ./internal/browser
+  for_browser go vet ./cmd/sheaf-tab ./client/journal ./internal/remote/http ./internal/browser
 
   step "staticcheck"
   "$TOOLS/staticcheck" ./...
-  GOOS=js GOARCH=wasm "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./cmd/sheaf-tab ./client ./client/journal ./internal/{browser,matrix,remote/...,sandbox,sandbox/child} # what other systems use is unused here
+  for_browser "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./cmd/sheaf-tab ./client ./client/journal ./internal/{browser,matrix,remote/...,sandbox,sandbox/child} # what other systems use is unused here
 }
 
 check short shell '*.sh' '*.sbatch' .ci/run deploy/debian deploy/python/science/bin publisher/toolchain/support .github

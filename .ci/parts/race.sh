@@ -18,6 +18,7 @@ detector() {
   need libc6-dev mesa-vulkan-drivers libvulkan1 vulkan-validationlayers dbus-daemon systemd binutils llvm-14 zsh fish
   # By default, each of the scripts' commands would sleep for a second, and a race in a background process would go unnoticed.
   export GORACE='atexit_sleep_ms=0 halt_on_error=1'
+  GORACE+=" clear_shadow_mmap_threshold=$((32 << 20))" # mapping new shadow memory for every buffer is slower than clearing it
   step "race detector, in all packages that start goroutines"
   quiet='/(task|task/charter|task/sheaves|validation|examples|examples/mnist/tests|deploy/python|publisher/(params|table|plot)|internal/(wasm|carbon|native)|internal/lab/(wasmtest|statebench|trust|fleet|virtual|script|volunteers)|coordinator/(state|schedule|ledgerlog/audit)|client/(plan|update)|internal/sandbox/wasi)$'
   mapfile -t packages < <(go list ./... | grep -vE "$quiet")

@@ -17,7 +17,7 @@ const root = "../../.."
 
 // project is a small checkout with the real scripts of CI. Each check fails if one of the files that it reads has a bug.
 var project = map[string]string{
-	".ci/subjects.sh": "", ".ci/skips.txt": "", "internal/lab/stricttest/main.go": "package main",
+	".ci/subjects.sh": "", ".ci/go-tool.sh": "", ".ci/skips.txt": "", "internal/lab/stricttest/main.go": "package main",
 	".ci/parts/code.sh": `
 check short build go:app
 build() { ! grep -r BUG app/app.go lib go.mod --exclude '*_test.go'; }

@@ -15,7 +15,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"runtime"
 	"slices"
 	"syscall"
 )
@@ -29,7 +28,7 @@ Without a name, it runs the short checks of every part.
 type options struct {
 	names []string
 	cache string // the directory for records and logs
-	lanes int    // how many checks run at a time
+	lanes int    // how many checks run at a time; 0 lets the machine's load decide
 	fresh bool
 	list  bool
 }
@@ -43,7 +42,7 @@ func main() {
 	o := options{cache: os.Getenv("CI_CACHE")}
 	flag.BoolVar(&o.fresh, "fresh", false, "reuse no result, as a release must")
 	flag.BoolVar(&o.list, "list", false, "only say which checks would run")
-	flag.IntVar(&o.lanes, "jobs", max(2, runtime.NumCPU()/2), "how many checks run at a time")
+	flag.IntVar(&o.lanes, "jobs", 0, "how many checks run at a time (default: one for every two cores, at least two, and another while cores are idle)")
 	flag.Usage = func() {
 		fmt.Fprint(os.Stderr, usage)
 		flag.PrintDefaults()

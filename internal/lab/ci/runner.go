@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -67,13 +68,16 @@ func (r *runner) runAll(ctx context.Context, checks []*check) error {
 	r.say("checking %s: %d checks to run, %d to reuse", r.tree.commit, len(named(checks, due)), len(named(checks, reused)))
 
 	var running sync.WaitGroup
-	lanes := make(chan struct{}, max(1, r.lanes))
+	lanes := newLanes(r.lanes, 0)
+	if r.lanes <= 0 {
+		lanes = newLanes(max(2, runtime.NumCPU()/2), 1)
+	}
 	for _, c := range checks {
 		if c.state == due && !c.alone {
-			lanes <- struct{}{}
+			lanes.enter()
 			running.Go(func() {
 				r.runCheck(ctx, c)
-				<-lanes
+				lanes.leave()
 			})
 		}
 	}
