@@ -10,10 +10,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -288,7 +288,7 @@ func sheafName(first uint64, sheaf task.Digest) string {
 func keyName(epoch uint32) string { return fmt.Sprintf("%s/%d.tlog-proof", keysName, epoch) }
 
 // ownName tells the names that only Fetch uses at the top of a folder.
-var ownName = regexp.MustCompile(`^(manifest\.json|spec\.bin|results-[0-9]{1,3}\.ndjson|tasks|reduced|sheaves|keys|index|sheaf\.lock|table\.csv|(errata|provisional)(\.ndjson)?|stdout|stdout\.part|\.lock|\.parts)$`)
+var ownName = lazyregexp.New(`^(manifest\.json|spec\.bin|results-[0-9]{1,3}\.ndjson|tasks|reduced|sheaves|keys|index|sheaf\.lock|table\.csv|(errata|provisional)(\.ndjson)?|stdout|stdout\.part|\.lock|\.parts)$`)
 
 // outputs says where the files of one level lie in a folder.
 type outputs struct {

@@ -12,12 +12,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/hashing"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -141,7 +141,7 @@ const pythonCache = "__pycache__"
 
 // protectedPath matches paths that other programs may act on unnoticed, such as .git/hooks/pre-commit. It includes
 // Windows short names, since GIT~1 is another name for .git.
-var protectedPath = regexp.MustCompile(`(?i)(^|/)(\.|(` + pythonCache + `|[^/]{1,6}~[0-9]+)/)`)
+var protectedPath = lazyregexp.New(`(?i)(^|/)(\.|(` + pythonCache + `|[^/]{1,6}~[0-9]+)/)`)
 
 // conflict is the reason why one file cannot be gathered. Other files are not affected.
 type conflict string

@@ -8,13 +8,13 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/task"
@@ -224,7 +224,7 @@ func nameFor(p string) string {
 }
 
 // plainText needs no quotes within brackets of YAML.
-var plainText = regexp.MustCompile(`^[\pL\pN_./][\pL\pN_./ -]*$`)
+var plainText = lazyregexp.New(`^[\pL\pN_./][\pL\pN_./ -]*$`)
 
 // yamlText is text as a job file holds it.
 func yamlText(s string) string {

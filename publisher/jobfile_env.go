@@ -3,11 +3,12 @@ package publisher
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
 func (r *yamlReader) env(n *yaml.Node) (env []string) {
@@ -49,8 +50,8 @@ func (f *JobFile) namingVariable(text string) string {
 }
 
 var (
-	secretName  = regexp.MustCompile(`(?i)(passw(or)?d|passphrase|_pass|_pwd|secret|token|credentials?|authorization|(api|access|private|secret|license)_?key)$`)
-	secretValue = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY|://[^\s/:@]+:[^\s/@]+@|\bAKIA[A-Z0-9]{16}\b|\beyJ[\w-]{10,}\.eyJ|\b(gh[pousr]_|github_pat_|glpat-|sk-|sk_live_|xox[abp]-|AIza|Bearer |hf_)[\w-]{20}`)
+	secretName  = lazyregexp.New(`(?i)(passw(or)?d|passphrase|_pass|_pwd|secret|token|credentials?|authorization|(api|access|private|secret|license)_?key)$`)
+	secretValue = lazyregexp.New(`-----BEGIN [A-Z ]*PRIVATE KEY|://[^\s/:@]+:[^\s/@]+@|\bAKIA[A-Z0-9]{16}\b|\beyJ[\w-]{10,}\.eyJ|\b(gh[pousr]_|github_pat_|glpat-|sk-|sk_live_|xox[abp]-|AIza|Bearer |hf_)[\w-]{20}`)
 )
 
 // secretWarnings name the variables that look like passwords or keys, without showing their values.
@@ -66,10 +67,10 @@ func secretWarnings(env []string) (warnings []string) {
 
 var (
 	// variableRead captures the name of a variable that a script looks up, and the = of an assignment to it.
-	variableRead = regexp.MustCompile(`(?:environ\[|environ\.get\(|getenv\()\s*"(\w+)"(\] *=[^=])?`)
-	arrayIndex   = regexp.MustCompile(`^(SLURM_ARRAY_TASK_ID|PBS_ARRAYID|PBS_ARRAY_INDEX|SGE_TASK_ID|LSB_JOBINDEX)$`)
+	variableRead = lazyregexp.New(`(?:environ\[|environ\.get\(|getenv\()\s*"(\w+)"(\] *=[^=])?`)
+	arrayIndex   = lazyregexp.New(`^(SLURM_ARRAY_TASK_ID|PBS_ARRAYID|PBS_ARRAY_INDEX|SGE_TASK_ID|LSB_JOBINDEX)$`)
 	// argumentDefault matches a line on which a variable only stands in for a missing argument.
-	argumentDefault = regexp.MustCompile(`add_argument\(|argv\[.* else |args\.\w+ (?:or|if) `)
+	argumentDefault = lazyregexp.New(`add_argument\(|argv\[.* else |args\.\w+ (?:or|if) `)
 )
 
 // unsetWarnings name the variables that a script reads and the job does not set, if they are a scheduler's task number or

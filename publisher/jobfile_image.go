@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -68,7 +68,7 @@ func (r *yamlReader) command(key string, n *yaml.Node, f *JobFile) (words []stri
 	return words
 }
 
-var argumentKey = regexp.MustCompile(`^(reduce\.)?args\[(\d+)\]`)
+var argumentKey = lazyregexp.New(`^(reduce\.)?args\[(\d+)\]`)
 
 // inCommand rewrites a mistake in an argument as the file has it: tasks get command and args as one list.
 func (f *JobFile) inCommand(text string) string {

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher/params"
@@ -72,7 +72,7 @@ func (r *yamlReader) grid(n *yaml.Node) []task.Axis {
 }
 
 // dashed is what people write for a range, and a grid takes as one value.
-var dashed = regexp.MustCompile(`^(-?[0-9]+) *(?:-|:|\.\.\.?) *([0-9]+)$`)
+var dashed = lazyregexp.New(`^(-?[0-9]+) *(?:-|:|\.\.\.?) *([0-9]+)$`)
 
 // axis reads the values of a parameter: a list or a range.
 func (r *yamlReader) axis(path string, n *yaml.Node) task.Axis {
@@ -202,7 +202,7 @@ func (s *SplitFile) blobs() (blobs []Blob) {
 }
 
 // decimalComma is a number in which many programs read no further than the comma.
-var decimalComma = regexp.MustCompile(`^-?[0-9]+,[0-9]+$`)
+var decimalComma = lazyregexp.New(`^-?[0-9]+,[0-9]+$`)
 
 // fractions tells of decimal commas in a grid. They stay: 16,32 may be two numbers for one task.
 func (r *yamlReader) fractions(path string, n *yaml.Node) {

@@ -4,18 +4,18 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // missingFile matches the ways in which Python, numpy and C programs name a file that they cannot find.
-var missingFile = regexp.MustCompile(`(?m)No such file or directory: ['"](.+?)['"]|Error: (.+) not found\.$|([^\s:'"]+)['"]?: No such file or directory`)
+var missingFile = lazyregexp.New(`(?m)No such file or directory: ['"](.+?)['"]|Error: (.+) not found\.$|([^\s:'"]+)['"]?: No such file or directory`)
 
 // MissingPath returns the relative path that a failed task could not find according to its standard error, or "".
 func MissingPath(stderr string) string {

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/environment"
@@ -175,7 +175,7 @@ func (f *JobFile) missingStackAdvice(err error) string {
 	return "\nSheaf's large runtimes have pandas, matplotlib, scipy and scikit-learn, but " + install
 }
 
-var packageWord = regexp.MustCompile(`[\w-]+`)
+var packageWord = lazyregexp.New(`[\w-]+`)
 
 func (f *JobFile) packagesError(err error) error {
 	if advice := f.PackagesAdvice(err); advice != "" {

@@ -8,12 +8,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/hashing"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -90,7 +90,7 @@ type Version struct {
 // Label returns the version's number as BOINC shows it, such as 1.01.
 func (v Version) Label() string { return fmt.Sprintf("%d.%02d", v.Number/100, v.Number%100) }
 
-var programName = regexp.MustCompile(`^sheaf_[0-9]{1,9}_[0-9a-f]{12}_[a-z0-9_-]{1,40}(\.exe)?$`)
+var programName = lazyregexp.New(`^sheaf_[0-9]{1,9}_[0-9a-f]{12}_[a-z0-9_-]{1,40}(\.exe)?$`)
 
 // OpenApplication reads a signed folder, and checks every program against its signature. Where nothing was signed yet,
 // the error wraps fs.ErrNotExist.

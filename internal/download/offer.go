@@ -12,7 +12,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"aead.dev/minisign"
 
 	"github.com/sheafgrid/sheaf/internal/hashing"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -195,12 +195,12 @@ func (o *Offer) signer(sums []byte) (string, error) {
 }
 
 var (
-	sumsLine      = regexp.MustCompile(`^([0-9a-f]{64}) [ *](.+)$`)
-	programName   = regexp.MustCompile(`^sheaf-([a-z]+)-([a-z0-9]+)(?:\.exe)?$`)
-	tarballName   = regexp.MustCompile(`^sheaf-[0-9.]+-([a-z]+)-([a-z0-9]+)\.tar\.gz$`)
-	packageName   = regexp.MustCompile(`^sheaf_[0-9.]+_([a-z0-9]+)\.deb$`)
-	installerName = regexp.MustCompile(`^sheaf-[0-9.]+-windows-([a-z0-9]+)\.msi$`)
-	extraName     = regexp.MustCompile(`^(sheaf-gpu-linux-[a-z0-9]+|sheaf-tray-windows-[a-z0-9]+\.exe|python(-data|-science)?\.wasm|[a-z]+(-science)?-licenses\.txt|sources\.tar)$`)
+	sumsLine      = lazyregexp.New(`^([0-9a-f]{64}) [ *](.+)$`)
+	programName   = lazyregexp.New(`^sheaf-([a-z]+)-([a-z0-9]+)(?:\.exe)?$`)
+	tarballName   = lazyregexp.New(`^sheaf-[0-9.]+-([a-z]+)-([a-z0-9]+)\.tar\.gz$`)
+	packageName   = lazyregexp.New(`^sheaf_[0-9.]+_([a-z0-9]+)\.deb$`)
+	installerName = lazyregexp.New(`^sheaf-[0-9.]+-windows-([a-z0-9]+)\.msi$`)
+	extraName     = lazyregexp.New(`^(sheaf-gpu-linux-[a-z0-9]+|sheaf-tray-windows-[a-z0-9]+\.exe|python(-data|-science)?\.wasm|[a-z]+(-science)?-licenses\.txt|sources\.tar)$`)
 )
 
 // parseSums reads what sha256sum printed, and keeps the files of known kinds. Their names are safe in a path, a

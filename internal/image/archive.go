@@ -11,10 +11,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
 // archive is the files in which a tool saved an image: a folder, or a tar archive of one.
@@ -76,11 +76,11 @@ type tarFile struct {
 }
 
 // rootName matches directories that identify a root file system, which saves reading the whole archive.
-var rootName = regexp.MustCompile(`^(bin|etc|lib|usr)/`)
+var rootName = lazyregexp.New(`^(bin|etc|lib|usr)/`)
 
 // savedName matches what known tools put at the top of a saved image. An archive with only these names and no list of
 // images is truncated.
-var savedName = regexp.MustCompile(`^(\.|blobs|index\.json|oci-layout|manifest\.json|repositories|version|(sha256:)?[0-9a-f]{64}[.a-z]*)(/|$)`)
+var savedName = lazyregexp.New(`^(\.|blobs|index\.json|oci-layout|manifest\.json|repositories|version|(sha256:)?[0-9a-f]{64}[.a-z]*)(/|$)`)
 
 // errRootFolder: the archive is no saved image, and may hold a root folder.
 var errRootFolder = errors.New("the archive is not a saved image")

@@ -3,16 +3,23 @@
 package lazyregexp
 
 import (
+	"os"
 	"regexp"
+	"strings"
 	"sync"
 )
 
 // Regexp has a subset of the methods of [regexp.Regexp].
 type Regexp struct{ compiled func() *regexp.Regexp }
 
-// New returns a Regexp that panics on first use if the pattern is invalid.
+// New returns a Regexp that panics on first use if the pattern is invalid. A test binary compiles it at once, so that
+// no invalid pattern goes unnoticed.
 func New(pattern string) *Regexp {
-	return &Regexp{sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })}
+	r := &Regexp{sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })}
+	if len(os.Args) > 0 && strings.HasSuffix(os.Args[0], ".test") {
+		r.compiled()
+	}
+	return r
 }
 
 // Match calls [regexp.Regexp.Match].

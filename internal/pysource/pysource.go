@@ -2,17 +2,18 @@
 package pysource
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
 var (
-	commentOrString = regexp.MustCompile(`(?s)#[^\n]*|"""(?:\\.|[^\\])*?"""|'''(?:\\.|[^\\])*?'''|"(?:\\.|[^\\"\n])*"|'(?:\\.|[^\\'\n])*'|\\\n`)
-	mainBlock       = regexp.MustCompile(`(?m)^if __name__ *== *"__main__" *:.*(?:\n(?:[ \t].*)?)*`)
+	commentOrString = lazyregexp.New(`(?s)#[^\n]*|"""(?:\\.|[^\\])*?"""|'''(?:\\.|[^\\])*?'''|"(?:\\.|[^\\"\n])*"|'(?:\\.|[^\\'\n])*'|\\\n`)
+	mainBlock       = lazyregexp.New(`(?m)^if __name__ *== *"__main__" *:.*(?:\n(?:[ \t].*)?)*`)
 )
 
 // Literal matches a string in the result of Code.
-var Literal = regexp.MustCompile(`"[^"]*"`)
+var Literal = lazyregexp.New(`"[^"]*"`)
 
 // Code joins a script's modules, without their main blocks, and the script. It removes comments and line continuations,
 // empties triple-quoted strings, and puts all strings in double quotes.

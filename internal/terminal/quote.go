@@ -1,15 +1,16 @@
 package terminal
 
 import (
-	"regexp"
 	"runtime"
 	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
 var (
-	plainPOSIXWord   = regexp.MustCompile(`^[A-Za-z0-9_@%+=:,./-]+$`)
-	plainWindowsWord = regexp.MustCompile(`^[A-Za-z0-9_+=:./\\-][A-Za-z0-9_@~+=:./\\-]*$`)
-	powerShellQuote  = regexp.MustCompile(`['‘’‚‛]`) // PowerShell treats all of these as '
+	plainPOSIXWord   = lazyregexp.New(`^[A-Za-z0-9_@%+=:,./-]+$`)
+	plainWindowsWord = lazyregexp.New(`^[A-Za-z0-9_+=:./\\-][A-Za-z0-9_@~+=:./\\-]*$`)
+	powerShellQuote  = lazyregexp.New(`['‘’‚‛]`) // PowerShell treats all of these as '
 )
 
 // ShellWord quotes an argument for this system's shell.

@@ -2,8 +2,9 @@ package terminal
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
 // Limits on a summary of a program's standard error.
@@ -13,7 +14,7 @@ const (
 )
 
 // lastFrame matches the end of a Python traceback: the file, the line, and the exception.
-var lastFrame = regexp.MustCompile(`  File "(.+)", line (\d+).*\n(?:    .*\n)*(\S.*)\s*$`)
+var lastFrame = lazyregexp.New(`  File "(.+)", line (\d+).*\n(?:    .*\n)*(\S.*)\s*$`)
 
 // ErrorSummary returns the last non-empty lines of a program's standard error, which usually explain why it failed. If
 // the text is not whole, its end is unknown, so the first such line is returned instead.

@@ -2,11 +2,11 @@ package yamlfile
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 )
 
@@ -61,19 +61,19 @@ const (
 
 var (
 	// oddSpace is a space of another kind behind a key, where YAML wants an ordinary one.
-	oddSpace = regexp.MustCompile(`^(?:- +)?[\w.:-]+:[\x{a0}\x{2000}-\x{200b}\x{202f}\x{3000}]`)
+	oddSpace = lazyregexp.New(`^(?:- +)?[\w.:-]+:[\x{a0}\x{2000}-\x{200b}\x{202f}\x{3000}]`)
 	// oddQuote is a quotation mark of a word processor where a value begins.
-	oddQuote = regexp.MustCompile(`(?:^|: |- |[\[{,] *)([` + quotes + `])`)
+	oddQuote = lazyregexp.New(`(?:^|: |- |[\[{,] *)([` + quotes + `])`)
 	// curly is a value in the quotation marks of a word processor.
-	curly = regexp.MustCompile(`(?s)^[` + quotes + `].*[` + quotes + `]$`)
+	curly = lazyregexp.New(`(?s)^[` + quotes + `].*[` + quotes + `]$`)
 	// tightKey is a key without the space behind it, which is text in YAML.
-	tightKey = regexp.MustCompile(`^([a-z][a-z_]*):([^\s:/\\][^:]*)$`)
+	tightKey = lazyregexp.New(`^([a-z][a-z_]*):([^\s:/\\][^:]*)$`)
 	// remark is a text in brackets that begins with #, and so is none; the bracket's end went with it.
-	remark = regexp.MustCompile(`[\[,] *(#[^\s\[{]*[\]}])\s*$`)
+	remark = lazyregexp.New(`[\[,] *(#[^\s\[{]*[\]}])\s*$`)
 	// braces are those of a placeholder in a text in brackets.
-	braces = regexp.MustCompile(`[\[,] *([^\s"'\[\]{},:#][^"'\[\]{},:]*\{\w+\}[^"'\[\]{},]*)`)
+	braces = lazyregexp.New(`[\[,] *([^\s"'\[\]{},:#][^"'\[\]{},:]*\{\w+\}[^"'\[\]{},]*)`)
 	// title is a line that is no key, no value in a list, and no mark of YAML.
-	title = regexp.MustCompile(`^[^-{\["'%:?|>&*!][^:]*$`)
+	title = lazyregexp.New(`^[^-{\["'%:?|>&*!][^:]*$`)
 )
 
 // causes finds what makes a text no YAML that looks like it to whoever wrote it.

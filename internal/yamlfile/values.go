@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"math/big"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 )
 
@@ -59,7 +59,7 @@ func (r *Reader) Fields(path string, n *yaml.Node, want string) []Field {
 }
 
 // fraction is what may stand behind a decimal comma: digits, and a unit.
-var fraction = regexp.MustCompile(`^([0-9]+)(?:\s*[^0-9\s].*)?$`)
+var fraction = lazyregexp.New(`^([0-9]+)(?:\s*[^0-9\s].*)?$`)
 
 // together is a number that a comma took apart.
 func together(a, b string) string {
@@ -117,7 +117,7 @@ func (r *Reader) List(path string, n *yaml.Node, want string) []*yaml.Node {
 }
 
 // hash begins what YAML takes for a remark and people for a part of a name: run #5.
-var hash = regexp.MustCompile(`^#[0-9]`)
+var hash = lazyregexp.New(`^#[0-9]`)
 
 // Text is a value as it is spelled: numbers keep their zeros.
 func (r *Reader) Text(path string, n *yaml.Node, example string) string {
@@ -286,10 +286,10 @@ func clip(s string) string { return quantity.Clip(s, 80) }
 func decimal(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }
 
 var (
-	number = regexp.MustCompile(`^-?[0-9]+$`)
-	whole  = regexp.MustCompile(`^-?(?:0|[1-9][0-9]*)$`)
-	digits = regexp.MustCompile(`^[0-9]+$`)
-	either = regexp.MustCompile(`^-?[0-9]+(?:[.,][0-9]+)?$`)
+	number = lazyregexp.New(`^-?[0-9]+$`)
+	whole  = lazyregexp.New(`^-?(?:0|[1-9][0-9]*)$`)
+	digits = lazyregexp.New(`^[0-9]+$`)
+	either = lazyregexp.New(`^-?[0-9]+(?:[.,][0-9]+)?$`)
 )
 
 // commas looks for fractions with a comma in a list in brackets, where a comma ends a value: [0,5] has two. It reports

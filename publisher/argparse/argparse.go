@@ -3,11 +3,11 @@
 package argparse
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/pysource"
 )
 
@@ -38,16 +38,16 @@ type Option struct {
 }
 
 var (
-	word         = regexp.MustCompile(`^[\w?*+-]+$`)
-	literal      = regexp.MustCompile(`^[ru]?"([^"]+)"$`)
-	newParser    = regexp.MustCompile(`(?:(\w+)\s*=\s*)?[\w.]*ArgumentParser\s*\(`)
-	switchAction = regexp.MustCompile(`^"(store_(true|false)|\w+_const|count)"$|BooleanOptionalAction$`)
-	passedName   = regexp.MustCompile(`(\w+)\s*[,)]`)
+	word         = lazyregexp.New(`^[\w?*+-]+$`)
+	literal      = lazyregexp.New(`^[ru]?"([^"]+)"$`)
+	newParser    = lazyregexp.New(`(?:(\w+)\s*=\s*)?[\w.]*ArgumentParser\s*\(`)
+	switchAction = lazyregexp.New(`^"(store_(true|false)|\w+_const|count)"$|BooleanOptionalAction$`)
+	passedName   = lazyregexp.New(`(\w+)\s*[,)]`)
 
 	// plainArgv matches the uses of argv that leave the arguments to argparse.
-	plainArgv = regexp.MustCompile(`argv\[0\]|(?:parse_args|main|len|print|join)\((?:args=)?(?:sys\.)?argv(?:\[1:\])?\)|def \w+\(argv\b`)
+	plainArgv = lazyregexp.New(`argv\[0\]|(?:parse_args|main|len|print|join)\((?:args=)?(?:sys\.)?argv(?:\[1:\])?\)|def \w+\(argv\b`)
 	// otherReader matches signs that the declarations do not describe the real command line.
-	otherReader = regexp.MustCompile(`argv\b|prefix_chars|SystemExit *:|exit_on_error|parse_args\((?:args *= *)?[\["]|(?:import|from) +(?:click|typer|fire|docopt|optparse|absl|fileinput)\b`)
+	otherReader = lazyregexp.New(`argv\b|prefix_chars|SystemExit *:|exit_on_error|parse_args\((?:args *= *)?[\["]|(?:import|from) +(?:click|typer|fire|docopt|optparse|absl|fileinput)\b`)
 )
 
 // Read finds the declarations in a script and in the modules that it imports. hasPackages says that the script can also

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/task"
@@ -160,7 +160,7 @@ func (m *Import) readProgram(ctx context.Context) (err error) {
 	return nil
 }
 
-var resolved = regexp.MustCompile(`boinc_resolve\(([^)]*)\)`)
+var resolved = lazyregexp.New(`boinc_resolve\(([^)]*)\)`)
 
 func (m *Import) readCommandLines() {
 	for _, j := range m.project.jobs {

@@ -11,12 +11,12 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -80,8 +80,8 @@ func (m *Import) parameters() (args []string, table []byte) {
 }
 
 var (
-	flagName = regexp.MustCompile(`^--?([a-zA-Z][a-zA-Z0-9_]{0,30})$`)
-	noHandle = regexp.MustCompile(`[^a-z0-9]+`)
+	flagName = lazyregexp.New(`^--?([a-zA-Z][a-zA-Z0-9_]{0,30})$`)
+	noHandle = lazyregexp.New(`[^a-z0-9]+`)
 )
 
 // Handle is the application's name as Sheaf allows it, also for a folder.

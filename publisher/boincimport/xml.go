@@ -15,6 +15,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/textfile"
 )
 
@@ -146,4 +147,4 @@ func words(line string) (all []string) {
 	return all
 }
 
-var commandWord = regexp.MustCompile(`"([^"]*)"?|'([^']*)'?|([^ \t\r\n]+)`)
+var commandWord = lazyregexp.New(`"([^"]*)"?|'([^']*)'?|([^ \t\r\n]+)`)

@@ -10,11 +10,11 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -113,12 +113,12 @@ func moduleFiles(dir, module string) (names []string) {
 
 var (
 	// noCode matches comments, strings, and the ends of lines that go on.
-	noCode = regexp.MustCompile(`(?s)#[^\n]*|"""(?:\\.|[^\\])*?"""|'''(?:\\.|[^\\])*?'''|"(?:\\.|[^\\"\n])*"|'(?:\\.|[^\\'\n])*'|\\\n`)
+	noCode = lazyregexp.New(`(?s)#[^\n]*|"""(?:\\.|[^\\])*?"""|'''(?:\\.|[^\\])*?'''|"(?:\\.|[^\\"\n])*"|'(?:\\.|[^\\'\n])*'|\\\n`)
 
 	// statement matches an import: the dots and the module after "from", and the list of names.
-	statement = regexp.MustCompile(`(?m)(?:^|[;:])[ \t]*(?:from\b[ \t]*(\.*)[ \t]*([\pL\pN_.]*?)[ \t]*)?\bimport\b[ \t]*(\([^)]*|[^;\n]*)`)
+	statement = lazyregexp.New(`(?m)(?:^|[;:])[ \t]*(?:from\b[ \t]*(\.*)[ \t]*([\pL\pN_.]*?)[ \t]*)?\bimport\b[ \t]*(\([^)]*|[^;\n]*)`)
 
-	dottedName = regexp.MustCompile(`[\pL\pN_.]+|\*`)
+	dottedName = lazyregexp.New(`[\pL\pN_.]+|\*`)
 )
 
 // imports lists what may be modules that a source in the folder pkg imports, as paths that stay below the script's folder.

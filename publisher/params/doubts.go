@@ -3,23 +3,23 @@ package params
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 )
 
 var (
-	zeroPadded    = regexp.MustCompile(`^-?0[0-9]+$`)
-	sweptOption   = regexp.MustCompile(`^[-+\pL_][-+.=\pL\pN_]*=` + number + `(?:(?:,|\.\.)` + number + `)+$`)
-	foreignRange  = regexp.MustCompile(`^` + number + `(?: *- *` + number + `|(?: *(?::|\.\.\.?|…) *` + number + `){1,2})$`)
-	timeOrMonth   = regexp.MustCompile(`^(?:[0-9]{2}(?::[0-5][0-9]){1,2}|[0-9]{4}-[01][0-9])$`)
-	foreignList   = regexp.MustCompile(`^` + number + `(?:[; ]+` + number + `)+$`)
-	fortranNumber = regexp.MustCompile(`^[-+]?(?:[0-9]*\.[0-9]*[dD][-+]?|[0-9]+[dD][-+])[0-9]{1,3}$`)
+	zeroPadded    = lazyregexp.New(`^-?0[0-9]+$`)
+	sweptOption   = lazyregexp.New(`^[-+\pL_][-+.=\pL\pN_]*=` + number + `(?:(?:,|\.\.)` + number + `)+$`)
+	foreignRange  = lazyregexp.New(`^` + number + `(?: *- *` + number + `|(?: *(?::|\.\.\.?|…) *` + number + `){1,2})$`)
+	timeOrMonth   = lazyregexp.New(`^(?:[0-9]{2}(?::[0-5][0-9]){1,2}|[0-9]{4}-[01][0-9])$`)
+	foreignList   = lazyregexp.New(`^` + number + `(?:[; ]+` + number + `)+$`)
+	fortranNumber = lazyregexp.New(`^[-+]?(?:[0-9]*\.[0-9]*[dD][-+]?|[0-9]+[dD][-+])[0-9]{1,3}$`)
 
 	// formattedNumber matches thousands separators, percentages, currencies and accountants' negative numbers.
-	formattedNumber = regexp.MustCompile(`^[-+]?(?:[1-9][0-9]{0,2}(?:(?:[ ',][0-9]{3})+(?:[.,][0-9]+)?|(?:,[0-9]{2})+,[0-9]{3}|(?:\.[0-9]{3}){2}|(?:\.[0-9]{3})+,[0-9]+)` +
+	formattedNumber = lazyregexp.New(`^[-+]?(?:[1-9][0-9]{0,2}(?:(?:[ ',][0-9]{3})+(?:[.,][0-9]+)?|(?:,[0-9]{2})+,[0-9]{3}|(?:\.[0-9]{3}){2}|(?:\.[0-9]{3})+,[0-9]+)` +
 		`|[0-9][0-9., ]*[-%\p{Sc}]|\p{Sc} ?[0-9][0-9., ]*|\([0-9.]+\))$`)
 )
 

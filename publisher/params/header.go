@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -21,9 +21,9 @@ const (
 
 var (
 	lineEnds   = strings.NewReplacer("\r\n", "\n", "\r", "\n")
-	quotedText = regexp.MustCompile(`"[^"]*"`)
-	digitRun   = regexp.MustCompile(`[0-9]+`)
-	notInName  = regexp.MustCompile(`[^\pL\pN_]+`)
+	quotedText = lazyregexp.New(`"[^"]*"`)
+	digitRun   = lazyregexp.New(`[0-9]+`)
+	notInName  = lazyregexp.New(`[^\pL\pN_]+`)
 )
 
 // comment is a line above the first row, without its #.

@@ -2,16 +2,16 @@ package params
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 )
 
-var severalNumbers = regexp.MustCompile(`^` + number + `(?:(?:,|\.\.)` + number + `)+$`)
+var severalNumbers = lazyregexp.New(`^` + number + `(?:(?:,|\.\.)` + number + `)+$`)
 
-var flagLike = regexp.MustCompile(`^-[^0-9.]`)
+var flagLike = lazyregexp.New(`^-[^0-9.]`)
 
 // IsFlag reports whether an argument starts with a dash and is not a negative number.
 func IsFlag(word string) bool { return flagLike.MatchString(word) }

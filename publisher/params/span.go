@@ -11,11 +11,11 @@ import (
 	"fmt"
 	"math"
 	"math/big"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -31,9 +31,9 @@ type Span struct {
 const number = `[-+]?(?:[0-9]+(?:\.[0-9]+)?|\.[0-9]+)(?:[eE][-+]?[0-9]{1,3})?`
 
 var (
-	isNumber = regexp.MustCompile(`^` + number + `$`)
-	isSpan   = regexp.MustCompile(`^(` + number + `)\.\.\.?(` + number + `)(?:\.\.(` + number + `))?$`)
-	nearSpan = regexp.MustCompile(`^[0-9]+[-:][1-9][0-9]*$|[0-9]\.\.|^range\(`)
+	isNumber = lazyregexp.New(`^` + number + `$`)
+	isSpan   = lazyregexp.New(`^(` + number + `)\.\.\.?(` + number + `)(?:\.\.(` + number + `))?$`)
+	nearSpan = lazyregexp.New(`^[0-9]+[-:][1-9][0-9]*$|[0-9]\.\.|^range\(`)
 	ungroup  = strings.NewReplacer(" ", "", "_", "")
 )
 
@@ -46,7 +46,7 @@ func ParseSpan(text string) (Span, bool) {
 	return Span{From: m[1], To: m[2], Step: m[3]}, true
 }
 
-var isParameter = regexp.MustCompile(`^([A-Za-z_][A-Za-z0-9_]*)=(.*)$`)
+var isParameter = lazyregexp.New(`^([A-Za-z_][A-Za-z0-9_]*)=(.*)$`)
 
 // ParseGrid finds the parameters among a program's arguments: NAME=FROM..TO and NAME=VALUE,VALUE. It returns the
 // arguments with placeholders for them.

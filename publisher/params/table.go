@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/textfile"
 	"github.com/sheafgrid/sheaf/task"
@@ -231,10 +231,10 @@ func (r *tableReader) classify(column int, v string) {
 }
 
 var (
-	totalLabel    = regexp.MustCompile(`^(?:(?i:(?:grand |sub)?totals?)|Sum|SUM):?$`)
-	withSpaces    = regexp.MustCompile(`^[-+\x{2212}]?[1-9][0-9]{0,2}(?:[\x{a0}\x{202f}\x{2009}][0-9]{3}){1,6}(?:[.,][0-9]{1,20})?$`)
-	withComma     = regexp.MustCompile(`^[-+]?[0-9]+,[0-9]+(?:[eE][-+]?[0-9]+)?$`)
-	withThousands = regexp.MustCompile(`^-?[1-9][0-9]{0,2}(?:\.[0-9]{3}){1,6}(?:,[0-9]{1,20})?$`)
+	totalLabel    = lazyregexp.New(`^(?:(?i:(?:grand |sub)?totals?)|Sum|SUM):?$`)
+	withSpaces    = lazyregexp.New(`^[-+\x{2212}]?[1-9][0-9]{0,2}(?:[\x{a0}\x{202f}\x{2009}][0-9]{3}){1,6}(?:[.,][0-9]{1,20})?$`)
+	withComma     = lazyregexp.New(`^[-+]?[0-9]+,[0-9]+(?:[eE][-+]?[0-9]+)?$`)
+	withThousands = lazyregexp.New(`^-?[1-9][0-9]{0,2}(?:\.[0-9]{3}){1,6}(?:,[0-9]{1,20})?$`)
 	plainSpaces   = strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u2009", " ")
 )
 

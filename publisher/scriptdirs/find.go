@@ -6,11 +6,11 @@ import (
 	"maps"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -259,7 +259,7 @@ func (f *finder) isOutput(name string) bool {
 	return f.outputs[name] || f.dirs[name] || slices.Contains(f.Named, name)
 }
 
-var outsidePath = regexp.MustCompile(`^(\.\./)+[^/.][^/]*`)
+var outsidePath = lazyregexp.New(`^(\.\./)+[^/.][^/]*`)
 
 // outside returns the starts of the paths that lead through "..", if they exist.
 func (f *finder) outside() (names []string) {

@@ -5,11 +5,11 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -38,7 +38,7 @@ func (f *finder) match(template string) (found []entry) {
 	return found
 }
 
-var word = regexp.MustCompile(`\pL+|[0-9]+(?:e[-+][0-9]+)?`)
+var word = lazyregexp.New(`\pL+|[0-9]+(?:e[-+][0-9]+)?`)
 
 // fixedWords returns the words and numbers outside a template's variable parts.
 func fixedWords(template string) []string {

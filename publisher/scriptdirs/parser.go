@@ -3,20 +3,20 @@ package scriptdirs
 import (
 	"cmp"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 var (
-	token       = regexp.MustCompile(`[fr]{0,2}"[^"]*"|\.?\w+|[=!<>]=|\S|\n`)
-	operand     = regexp.MustCompile(`^[\w"(\[{]`)
-	placeholder = regexp.MustCompile(`\{[^{}]*\}`)
-	writeMode   = regexp.MustCompile(`^[wax][bt+]{0,2}$`)
-	writer      = regexp.MustCompile(`^(save(txt|z|z_compressed|fig|mat)?|im(save|write)|to_(csv|json|pickle|parquet|feather|hdf|excel|netcdf)|tofile|write_(text|bytes)|touch|\w*FileHandler)$`)
-	reader      = regexp.MustCompile(`^(open|l?exists|is_?file|is_?dir|access|getsize|getlines?|load(txt)?|genfromtxt|fromfile|read(_text|_bytes|_csv)?|ZipFile)$`)
+	token       = lazyregexp.New(`[fr]{0,2}"[^"]*"|\.?\w+|[=!<>]=|\S|\n`)
+	operand     = lazyregexp.New(`^[\w"(\[{]`)
+	placeholder = lazyregexp.New(`\{[^{}]*\}`)
+	writeMode   = lazyregexp.New(`^[wax][bt+]{0,2}$`)
+	writer      = lazyregexp.New(`^(save(txt|z|z_compressed|fig|mat)?|im(save|write)|to_(csv|json|pickle|parquet|feather|hdf|excel|netcdf)|tofile|write_(text|bytes)|touch|\w*FileHandler)$`)
+	reader      = lazyregexp.New(`^(open|l?exists|is_?file|is_?dir|access|getsize|getlines?|load(txt)?|genfromtxt|fromfile|read(_text|_bytes|_csv)?|ZipFile)$`)
 )
 
 const (

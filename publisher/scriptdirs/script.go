@@ -14,13 +14,14 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 var (
 	variablePart = regexp.MustCompile(`\{[^{}]*\}|%[0-9.]*[sdifg]|[*?]|\[[^\]]+\]`)
-	unknownStart = regexp.MustCompile(`^(?:\{[^{}]*\}|%s)`)
-	outputWord   = regexp.MustCompile(`(?i)(?:\b|_)(?:out|result|log|fig|plot|checkpoint|save|write|dump)|^-o\b`)
+	unknownStart = lazyregexp.New(`^(?:\{[^{}]*\}|%s)`)
+	outputWord   = lazyregexp.New(`(?i)(?:\b|_)(?:out|result|log|fig|plot|checkpoint|save|write|dump)|^-o\b`)
 )
 
 const (

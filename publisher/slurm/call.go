@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 )
 
@@ -34,8 +34,8 @@ func (c *call) size() (bytes int) {
 }
 
 var (
-	machineVariable = regexp.MustCompile(`^(PATH|HOME|TMPDIR|LANG|MODULEPATH|.*_THREADS|(LD|LC|OMP|KMP|MKL|CUDA|CONDA|SRUN|LMOD|XDG)_.*|PYTHON(PATH|HOME|UNBUFFERED|NOUSERSITE|DONTWRITEBYTECODE|FAULTHANDLER))$`)
-	plainWord       = regexp.MustCompile(`^[\w./=,:+@%-]+$`)
+	machineVariable = lazyregexp.New(`^(PATH|HOME|TMPDIR|LANG|MODULEPATH|.*_THREADS|(LD|LC|OMP|KMP|MKL|CUDA|CONDA|SRUN|LMOD|XDG)_.*|PYTHON(PATH|HOME|UNBUFFERED|NOUSERSITE|DONTWRITEBYTECODE|FAULTHANDLER))$`)
+	plainWord       = lazyregexp.New(`^[\w./=,:+@%-]+$`)
 	copyOptions     = []string{"--ntasks", "--ntasks-per-node", "--tasks-per-node", "--nodes"}
 )
 

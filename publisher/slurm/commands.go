@@ -5,19 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
 var (
-	setupCommand = regexp.MustCompile(`^(module|ml|conda|mamba|micromamba|spack|activate|deactivate|workon|virtualenv|pyenv|ulimit|umask)$`)
-	logCommand   = regexp.MustCompile(`^(echo|printf|date|hostname|pwd|whoami|which|uname|nproc|lscpu|free|printenv|ls|cat|nvidia-smi|sacct|seff|sstat|sleep|wait|true|:)$`)
-	setupFile    = regexp.MustCompile(`/activate$|^activate$|deactivate$|conda\.sh$|\.bashrc$|[/._]profile$|/profile\.d/|/init/(ba)?sh$|modules\.sh$`)
-	python       = regexp.MustCompile(`(^|/)python(3(\.\d+)?)?$`)
-	shellOption  = regexp.MustCompile(`^([-+][euxvE]*o?|pipefail|errexit|nounset|xtrace)$`)
+	setupCommand = lazyregexp.New(`^(module|ml|conda|mamba|micromamba|spack|activate|deactivate|workon|virtualenv|pyenv|ulimit|umask)$`)
+	logCommand   = lazyregexp.New(`^(echo|printf|date|hostname|pwd|whoami|which|uname|nproc|lscpu|free|printenv|ls|cat|nvidia-smi|sacct|seff|sstat|sleep|wait|true|:)$`)
+	setupFile    = lazyregexp.New(`/activate$|^activate$|deactivate$|conda\.sh$|\.bashrc$|[/._]profile$|/profile\.d/|/init/(ba)?sh$|modules\.sh$`)
+	python       = lazyregexp.New(`(^|/)python(3(\.\d+)?)?$`)
+	shellOption  = lazyregexp.New(`^([-+][euxvE]*o?|pipefail|errexit|nounset|xtrace)$`)
 )
 
 var errWritesFile = errors.New("the script itself writes a file here; remove the line if the file is a log, or write the file in the Python program")

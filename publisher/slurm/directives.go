@@ -7,13 +7,13 @@ import (
 	"maps"
 	"math"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -30,14 +30,14 @@ var (
 		"-D": "--chdir", "-o": "--output", "-e": "--error", "-i": "--input", "-d": "--dependency", "-G": "--gpus",
 		"-p": "--partition", "-A": "--account", "-q": "--qos", "-C": "--constraint", "-w": "--nodelist", "-x": "--exclude",
 	}
-	schedulingOption = regexp.MustCompile(`^--(partition|account|qos|constraint|nodelist|exclude|exclusive|mail-type|mail-user|(no-)?requeue|nice|reservation)$`)
-	directiveWord    = regexp.MustCompile(`#.*|(?:"[^"]*"|'[^']*'|[^\s#])+`)
-	quotedText       = regexp.MustCompile(`"([^"]*)"|'([^']*)'`)
-	bashShebang      = regexp.MustCompile(`[/ ](ba)?sh\b`)
-	arrayRange       = regexp.MustCompile(`^(\d{1,9})(?:-(\d{1,9})(?::([1-9]\d{0,8}))?)?$`)
-	arrayLimit       = regexp.MustCompile(`%\d+$`)
-	memorySize       = regexp.MustCompile(`^(\d{1,9})(?:([KMGT])B?)?$`)
-	timeLimit        = regexp.MustCompile(`^(?:(\d{1,4})-)?(\d{1,6})(?::(\d{1,6}))?(?::(\d{1,6}))?$`)
+	schedulingOption = lazyregexp.New(`^--(partition|account|qos|constraint|nodelist|exclude|exclusive|mail-type|mail-user|(no-)?requeue|nice|reservation)$`)
+	directiveWord    = lazyregexp.New(`#.*|(?:"[^"]*"|'[^']*'|[^\s#])+`)
+	quotedText       = lazyregexp.New(`"([^"]*)"|'([^']*)'`)
+	bashShebang      = lazyregexp.New(`[/ ](ba)?sh\b`)
+	arrayRange       = lazyregexp.New(`^(\d{1,9})(?:-(\d{1,9})(?::([1-9]\d{0,8}))?)?$`)
+	arrayLimit       = lazyregexp.New(`%\d+$`)
+	memorySize       = lazyregexp.New(`^(\d{1,9})(?:([KMGT])B?)?$`)
+	timeLimit        = lazyregexp.New(`^(?:(\d{1,4})-)?(\d{1,6})(?::(\d{1,6}))?(?::(\d{1,6}))?$`)
 )
 
 const outputNote = "printed output does not go to this file; each task has its own stdout and stderr, which --out saves"

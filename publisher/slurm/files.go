@@ -8,12 +8,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -50,7 +50,7 @@ func (s *shell) below(name string) (string, error) {
 // local returns the absolute form of a path that is relative to Source.Dir.
 func (t *translator) local(name string) string { return filepath.Join(t.Dir, filepath.FromSlash(name)) }
 
-var outsidePath = regexp.MustCompile(`^([\w.-]+=)?(/.+|\.\.(?:/.*)?)$`)
+var outsidePath = lazyregexp.New(`^([\w.-]+=)?(/.+|\.\.(?:/.*)?)$`)
 
 // portable returns an argument or the value of a variable, with an absolute path made relative.
 func (s *shell) portable(value string) (string, error) {

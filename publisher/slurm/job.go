@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/pysource"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/params"
@@ -30,8 +31,8 @@ const (
 
 var (
 	escapeBraces  = strings.NewReplacer("{", "{{", "}", "}}")
-	flagName      = regexp.MustCompile(`^--?([a-zA-Z][\w-]{0,30})$`)
-	flagPrefix    = regexp.MustCompile(`^[\w.-]+=`)
+	flagName      = lazyregexp.New(`^--?([a-zA-Z][\w-]{0,30})$`)
+	flagPrefix    = lazyregexp.New(`^[\w.-]+=`)
 	slurmVariable = regexp.MustCompile(`["'](SLURM_\w+)["']`)
 )
 

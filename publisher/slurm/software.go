@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/publisher/environment"
 )
 
@@ -21,7 +21,7 @@ type software struct {
 }
 
 var (
-	packageName   = regexp.MustCompile(`^[a-zA-Z][\w-]*(\[[\w,-]+\])?([<>=!~]=?[\w.*]+,?)*$`)
+	packageName   = lazyregexp.New(`^[a-zA-Z][\w-]*(\[[\w,-]+\])?([<>=!~]=?[\w.*]+,?)*$`)
 	harmlessFlags = []string{"-q", "--quiet", "-U", "--upgrade", "--user", "--no-cache-dir"}
 )
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/big"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,20 +13,21 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
 // This file imitates the commands with which scripts pick a task's parameters, in their most common forms.
 
 var (
 	// textCommand matches commands that are used only for their output. Not all of them can be translated.
-	textCommand = regexp.MustCompile(`^(sed|awk|head|tail|cut|seq|expr|basename|dirname|bc|wc|tr|grep|sort|realpath|readlink|cd)$`)
+	textCommand = lazyregexp.New(`^(sed|awk|head|tail|cut|seq|expr|basename|dirname|bc|wc|tr|grep|sort|realpath|readlink|cd)$`)
 
-	sedLine     = regexp.MustCompile(`^(?:-n (?:-e )?(\d{1,9}) *(?:p|\{p; *q;?\})|(\d{1,9})(?:q; *d|!d))$`)
-	lineCount   = regexp.MustCompile(`^(?:-n ?(\+?)|-)(\d{1,9})$`)
-	cutOptions  = regexp.MustCompile(`^(?:-d ?(.) )?-f ?([1-9]\d{0,3})(?: -d ?(.))?$`)
-	awkProgram  = regexp.MustCompile(`^\s*(?:(F?NR|\$[1-9])\s*==\s*(\w+)\s*(?:\+\s*([1-9]))?)?\s*(?:\{\s*print\s*(?:\$(\d{1,4}))?\s*(;\s*exit)?;?\s*\})?\s*$`)
-	printFormat = regexp.MustCompile(`^([^-%\\][^%\\]*)?%(\d{0,2}d|s)([^%\\]*)(?:\\n)?$`)
-	decimal     = regexp.MustCompile(`^-?\d{1,9}(?:\.(\d{1,6}))?$`)
+	sedLine     = lazyregexp.New(`^(?:-n (?:-e )?(\d{1,9}) *(?:p|\{p; *q;?\})|(\d{1,9})(?:q; *d|!d))$`)
+	lineCount   = lazyregexp.New(`^(?:-n ?(\+?)|-)(\d{1,9})$`)
+	cutOptions  = lazyregexp.New(`^(?:-d ?(.) )?-f ?([1-9]\d{0,3})(?: -d ?(.))?$`)
+	awkProgram  = lazyregexp.New(`^\s*(?:(F?NR|\$[1-9])\s*==\s*(\w+)\s*(?:\+\s*([1-9]))?)?\s*(?:\{\s*print\s*(?:\$(\d{1,4}))?\s*(;\s*exit)?;?\s*\})?\s*$`)
+	printFormat = lazyregexp.New(`^([^-%\\][^%\\]*)?%(\d{0,2}d|s)([^%\\]*)(?:\\n)?$`)
+	decimal     = lazyregexp.New(`^-?\d{1,9}(?:\.(\d{1,6}))?$`)
 
 	errForm = errors.New("unsupported form of a command") // replaced with a message that quotes the command
 )
@@ -123,7 +123,7 @@ func (s *shell) tool(name string, args, in []string) ([]string, error) {
 }
 
 // filter matches a command's options, and returns its input, which comes from a file if one follows the options.
-func (s *shell) filter(options *regexp.Regexp, args, in []string) (match, lines []string, err error) {
+func (s *shell) filter(options *lazyregexp.Regexp, args, in []string) (match, lines []string, err error) {
 	if match = options.FindStringSubmatch(strings.Join(args, " ")); match != nil {
 		return match, in, nil
 	}

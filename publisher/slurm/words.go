@@ -13,6 +13,7 @@ import (
 	"mvdan.cc/sh/v3/pattern"
 	"mvdan.cc/sh/v3/syntax"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -32,10 +33,10 @@ type piece struct {
 }
 
 var (
-	quotedEscape = regexp.MustCompile("\\\\([\\\\\"$`])")
-	tilde        = regexp.MustCompile(`(^|[=:])~`)
+	quotedEscape = lazyregexp.New("\\\\([\\\\\"$`])")
+	tilde        = lazyregexp.New(`(^|[=:])~`)
 	// runtimeVariable matches variables that would be set on the cluster, so that a default would not apply.
-	runtimeVariable = regexp.MustCompile(`^(SLURMD?_.*|BASH.*|HOME|USER|HOSTNAME|S?RANDOM|SECONDS|[-0$!*])$`)
+	runtimeVariable = lazyregexp.New(`^(SLURMD?_.*|BASH.*|HOME|USER|HOSTNAME|S?RANDOM|SECONDS|[-0$!*])$`)
 )
 
 // fields expands words into the arguments of a command.

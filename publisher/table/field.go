@@ -4,9 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
 // Field is a named value, as it was written.
@@ -84,8 +85,8 @@ func Number(s string) (v float64, ok bool) {
 // Fortran prints D in place of E, and omits the letter if the exponent has three digits. The patterns are narrow, so
 // that a code such as 1D23 and a range such as 0.5-100 remain text.
 var (
-	letterExponent = regexp.MustCompile(`^([-+]?(?:[0-9]+\.[0-9]*|\.[0-9]+))[dDQ]([-+]?[0-9]{1,4})$`)
-	bareExponent   = regexp.MustCompile(`^([-+]?(?:0?\.[1-9]|[1-9]\.[0-9])[0-9]{2,})([-+][1-3][0-9]{2})$`)
+	letterExponent = lazyregexp.New(`^([-+]?(?:[0-9]+\.[0-9]*|\.[0-9]+))[dDQ]([-+]?[0-9]{1,4})$`)
+	bareExponent   = lazyregexp.New(`^([-+]?(?:0?\.[1-9]|[1-9]\.[0-9])[0-9]{2,})([-+][1-3][0-9]{2})$`)
 )
 
 // standardExponent rewrites a Fortran number with an E, and returns any other text unchanged.

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -264,7 +265,7 @@ func (t *tail) read(r io.Reader) error {
 	return nil
 }
 
-var colours = regexp.MustCompile("\x1b\\[[0-9;]*[mK]")
+var colours = lazyregexp.New("\x1b\\[[0-9;]*[mK]")
 
 // text is what was kept as UTF-8 with plain line ends, and without a terminal's colours.
 func (t *tail) text() string {

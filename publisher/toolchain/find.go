@@ -12,10 +12,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
 // Language is what a command line is compiled and linked as.
@@ -90,7 +91,7 @@ func (t *Toolchain) needsSDK() error {
 	return fmt.Errorf("%w: %s lacks the libraries or tools for WASI. %s", ErrMissing, t.Clang, remedy)
 }
 
-var clangName = regexp.MustCompile(`^clang(?:-(\d+))?(?:\.exe)?$`)
+var clangName = lazyregexp.New(`^clang(?:-(\d+))?(?:\.exe)?$`)
 
 // compilers lists the files that may be clang, the preferred ones first.
 func (p Places) compilers() []string {

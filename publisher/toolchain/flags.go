@@ -2,9 +2,10 @@ package toolchain
 
 import (
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 )
 
 // emulated are the parts of POSIX that wasi-libc imitates when it is asked to.
@@ -68,7 +69,7 @@ func libraries() []string {
 
 // foreign matches flags for other processors, threads and ELF files. None of them changes what a correct program
 // computes in one thread, and clang or its linker would refuse them, or build what the sandbox refuses.
-var foreign = regexp.MustCompile(`^(-m(arch|tune|fpmath|cmodel)=.*|-m(32|64|mmx|popcnt|fma|s?sse.*|avx.*)|-ffloat-store|--?save-temps.*|` +
+var foreign = lazyregexp.New(`^(-m(arch|tune|fpmath|cmodel)=.*|-m(32|64|mmx|popcnt|fma|s?sse.*|avx.*)|-ffloat-store|--?save-temps.*|` +
 	`-pthread|-fopenmp|-f(pic|PIC|pie|PIE)|-(no-)?pie|-rdynamic|-fstack-(protector.*|clash-protection)|-fcf-protection.*|` +
 	`-Wl,(-z,(relro|now|noexecstack)|--(no-)?as-needed|--(start|end)-group|-E|--?export-dynamic|-rpath[,=].*))$`)
 
@@ -78,7 +79,7 @@ func withoutForeign(args []string) []string {
 }
 
 // stopsEarly matches the flags with which clang makes no program.
-var stopsEarly = regexp.MustCompile(`^-(c|S|E|M|MM|r|fsyntax-only)$`)
+var stopsEarly = lazyregexp.New(`^-(c|S|E|M|MM|r|fsyntax-only)$`)
 
 // links reports whether a command line makes a program. One without files only asks something, such as the version.
 func links(args []string) bool {

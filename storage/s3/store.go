@@ -23,7 +23,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"time"
 
@@ -31,6 +30,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/textfile"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -256,8 +256,8 @@ func (c Config) Name() string {
 }
 
 var (
-	bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
-	prefixName = regexp.MustCompile(`^([a-zA-Z0-9._-]+/)*[a-zA-Z0-9._-]*$`)
+	bucketName = lazyregexp.New(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
+	prefixName = lazyregexp.New(`^([a-zA-Z0-9._-]+/)*[a-zA-Z0-9._-]*$`)
 )
 
 // Validate reports what is wrong with c.
