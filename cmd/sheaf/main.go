@@ -106,16 +106,19 @@ func narrow(group reflect.Type, words []string) reflect.Type {
 	if len(words) == 0 || reflect.PointerTo(group).NumMethod() > 0 { // a new type would lack the methods
 		return group
 	}
-	var kept []reflect.StructField
+	var flags, named []reflect.StructField
 	for field := range group.Fields() {
 		if _, isCommand := field.Tag.Lookup("cmd"); !isCommand {
-			kept = append(kept, field)
+			flags = append(flags, field)
 		} else if cmp.Or(field.Tag.Get("name"), strings.ToLower(field.Name)) == words[0] {
 			field.Type = narrow(field.Type, words[1:])
-			return reflect.StructOf(append(kept, field))
+			named = append(named, field)
 		}
 	}
-	return group
+	if named == nil {
+		return group
+	}
+	return reflect.StructOf(append(flags, named...))
 }
 
 // newParser reads command lines into a grammar.

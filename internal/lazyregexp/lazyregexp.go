@@ -12,11 +12,11 @@ import (
 // Regexp has a subset of the methods of [regexp.Regexp].
 type Regexp struct{ compiled func() *regexp.Regexp }
 
-// New returns a Regexp that panics on first use if the pattern is invalid. A test binary compiles it at once, so that
-// no invalid pattern goes unnoticed.
+// New returns a Regexp that panics on first use if the pattern is invalid. Under go test, it compiles the pattern at
+// once, so that no invalid pattern goes unnoticed.
 func New(pattern string) *Regexp {
 	r := &Regexp{sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })}
-	if len(os.Args) > 0 && strings.HasSuffix(os.Args[0], ".test") {
+	if len(os.Args) > 1 && strings.HasPrefix(os.Args[1], "-test.") {
 		r.compiled()
 	}
 	return r
