@@ -4,7 +4,8 @@
 # All builds use these flags, so that they share what Go has compiled: -trimpath between clones, and the tags between
 # builds with and without cgo. Nothing here reads DWARF, which takes a tenth of the compiler's time.
 export TAGS=netgo,osusergo
-SHARED_FLAGS="-trimpath -buildvcs=false -tags=$TAGS -gcflags=all=-dwarf=false -ldflags=-w '-toolexec=\"$PWD/.ci/go-tool.sh\"'"
+TOOLEXEC="'-toolexec=\"$PWD/.ci/go-tool.sh\"'"
+SHARED_FLAGS="-trimpath -buildvcs=false -tags=$TAGS -gcflags=all=-dwarf=false -ldflags=-w $TOOLEXEC"
 export GOFLAGS=$SHARED_FLAGS CGO_ENABLED=0 DEBIAN_FRONTEND=noninteractive
 export CI_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf-test
 export TOOLS=$CI_CACHE/tools RELEASED=$CI_CACHE/released
@@ -56,7 +57,7 @@ scripts() { printf '^TestScripts$/^%s$\n' "$@" | paste -sd '|'; }
 marked() { git grep --untracked -h -B1 "$1\$" -- "${@:2}" | sed -n 's/^func \(Test[A-Za-z0-9]*\).*/^\1$/p' | paste -sd '|'; }
 
 # for_browser COMMAND...: uses the flags of internal/tab/build.sh, so that Go compiles for browsers only once.
-for_browser() { GOOS=js GOARCH=wasm GOFLAGS='-trimpath -buildvcs=false' "$@"; }
+for_browser() { GOOS=js GOARCH=wasm GOFLAGS="-trimpath -buildvcs=false $TOOLEXEC" "$@"; }
 
 # files PATHSPEC...: also lists files that are not committed yet, as the runner does.
 files() { git ls-files --cached --others --exclude-standard -- "$@"; }

@@ -6,7 +6,7 @@ internal/tab/build.sh --check
 examples/build.sh --check
 internal/lab/kernels/build.sh --check
 internal/gpu/kernels.sh --check
-go test ./coordinator/httpapi -run OpenAPI
+go test -vet=off ./coordinator/httpapi -run OpenAPI
 
 # These write in place, so they run in a copy.
 copy=$(mktemp -d)

@@ -26,7 +26,7 @@ unset SHEAF_PYTHON
 mkdir -p "$work/source" "$builds"
 git ls-files -z | xargs -0 cp --parents -t "$work/source"
 cd "$work/source"
-QUALITY=4 internal/tab/build.sh
+GOGC=400 QUALITY=4 internal/tab/build.sh
 git init --quiet --initial-branch main
 git add --force .
 git -c user.name=check -c user.email=check@example.invalid commit --quiet --message "today's files"

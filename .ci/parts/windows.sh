@@ -5,6 +5,7 @@ start_wine() {
   need_compilers
   need mmdebstrap xvfb
   GOFLAGS=${GOFLAGS/-tags=$TAGS/} # Windows has its own resolver
+  once windows env GOOS=windows go build -o "$BUILT" ./cmd/sheaf # or two checks would compile the same packages
   pc=$(mktemp -d)
   export WINEPREFIX=$pc/prefix SKIPS=$pc/skips.txt
   trap '.ci/wine.sh --end; rm -rf "$pc"' EXIT

@@ -47,8 +47,8 @@ func (l *lanes) leave() { l.ended <- struct{}{} }
 // idleTime returns how long all cores together have been idle, or 0 if the system does not say.
 func idleTime() time.Duration {
 	const tick = 10 * time.Millisecond // USER_HZ
-	var user, nice, system, idle, iowait time.Duration
+	var user, nice, system, idle time.Duration
 	stat, _ := os.ReadFile("/proc/stat")
-	_, _ = fmt.Sscanf(string(stat), "cpu %d %d %d %d %d", &user, &nice, &system, &idle, &iowait)
-	return (idle + iowait) * tick
+	_, _ = fmt.Sscanf(string(stat), "cpu %d %d %d %d", &user, &nice, &system, &idle)
+	return idle * tick
 }
