@@ -50,7 +50,7 @@ type Cluster struct {
 	MinClient        string            `msgpack:"C,omitempty" since:"3"` // see SetMinClient; "": all clients get work
 	BoincApplication *BoincApplication `msgpack:"B,omitempty" since:"3"` // nil: only nodes with --boinc serve BOINC
 
-	Attended task.Millis `msgpack:"A,omitempty" since:"4"` // the service time until which a referee for all jobs is present
+	Attendance Attendance `msgpack:"E,omitempty" since:"4"`
 }
 
 // Member is a coordinator that the cluster has had, or is about to have. What Raft makes of it, a voter or not, is
@@ -144,7 +144,7 @@ type Project struct {
 	Picture *Picture                 `msgpack:"P,omitempty" since:"3"`
 	Profile *protocol.ProjectProfile `msgpack:"F,omitempty" since:"3"` // replaced, but never modified
 
-	Attended task.Millis `msgpack:"A,omitempty" since:"4"` // the service time until which a referee for its jobs is present
+	Attendance Attendance `msgpack:"E,omitempty" since:"4"`
 }
 
 // App is a named program of a project.

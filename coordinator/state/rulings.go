@@ -190,10 +190,12 @@ func (s *Trust) contradicts(slot uint32, r *Ruling) bool {
 		return false
 	case r.Rejects:
 		return r.Outcome == protocol.Outcome{Exit: a.Exit, Output: a.Output}
-	case !r.isResult() || s.confirms(slot, r) || s.work.compared(a.Stage) || s.work.proved(a.Stage):
+	case !r.isResult() || s.confirms(slot, r):
 		return false
+	case s.work.compared(a.Stage) && a.Exit == r.Outcome.Exit, s.work.proved(a.Stage) && a.Exit == 0:
+		return false // only the job's own program can tell
 	}
-	return s.work.Exact(a.Stage) || h.Facts.CPU == r.CPU && h.Changed <= a.Deadline-s.work.limitsOf(a.Stage).Deadline
+	return !s.work.platformOf(a.Stage).Native() || h.Facts.CPU == r.CPU && h.Changed <= a.Deadline-s.work.limitsOf(a.Stage).Deadline
 }
 
 // confirms reports whether a referee got the same result as an attempt.
@@ -255,13 +257,14 @@ func (s *Trust) contested(stage task.StageID, i uint64) bool {
 }
 
 // overturnsFinal reports whether a task repeats a released task, and a volunteer has returned another result for it.
+// If a referee has already contradicted the released result, any result counts, or a colluder could repeat the lie.
 func (s *Trust) overturnsFinal(stage task.StageID, i uint64) bool {
-	exams := s.work.jobOf(stage).Exams
-	if i >= uint64(len(exams)) || exams[i].Was == nil {
+	j := s.work.jobOf(stage)
+	if i >= uint64(len(j.Exams)) || j.Exams[i].Was == nil {
 		return false
 	}
 	for _, a := range s.votesOf(s.work.taskAt(stage, i)) {
-		if *exams[i].Was != (protocol.Outcome{Exit: a.Exit, Output: a.Output}) {
+		if e := j.Exams[i]; *e.Was != (protocol.Outcome{Exit: a.Exit, Output: a.Output}) || slices.Contains(s.work.uncorrected(j.Of), e.Index) {
 			return true
 		}
 	}

@@ -110,6 +110,21 @@ func (s *State) RefuseScope(key task.Key, scope protocol.Scope) *protocol.Error 
 	return nil
 }
 
+// Attendance describes the standing referees of a cluster or a project. One of them acts and the others stand by, since
+// two samples would give the liars two chances.
+type Attendance struct {
+	Until       task.Millis `msgpack:"u,omitempty"` // the service time until which some referee is present
+	Acting      task.Key    `msgpack:"k,omitempty"`
+	ActingUntil task.Millis `msgpack:"a,omitempty"`
+}
+
+func (a *Attendance) renew(referee task.Key, now, until task.Millis) {
+	if referee == a.Acting || now >= a.ActingUntil {
+		a.Acting, a.ActingUntil = referee, until
+	}
+	a.Until = max(until, a.ActingUntil)
+}
+
 // Attend records how long a referee can be counted on.
 type Attend struct {
 	Request `msgpack:"q"`
@@ -127,9 +142,9 @@ func (c *Attend) apply(s *State) Answer {
 	case !scope.Job.IsZero():
 		s.Work.attend(s.Work.numbers[scope.Job], until)
 	case scope.Project != "":
-		s.Registry.attend(s.Registry.projectOf[scope.Project], until)
+		s.Registry.attend(s.Registry.projectOf[scope.Project], c.Request.Key, until)
 	default:
-		s.cluster.Attended = until
+		s.cluster.Attendance.renew(c.Request.Key, s.cluster.serviceTime(), until)
 	}
 	return Answer{}
 }
@@ -138,8 +153,8 @@ func (s *Work) attend(job task.JobNumber, until task.Millis) {
 	s.jobs.Edit(job).Refereeing.Until = until
 }
 
-func (s *Registry) attend(project task.ProjectID, until task.Millis) {
-	s.projects.Edit(project).Attended = until
+func (s *Registry) attend(project task.ProjectID, referee task.Key, until task.Millis) {
+	s.projects.Edit(project).Attendance.renew(referee, s.cluster.serviceTime(), until)
 }
 
 // attend covers a chain's current jobs. Later rounds inherit the time.
@@ -167,9 +182,9 @@ func (s *jobTable) PublisherWaits(job task.JobNumber, now task.Millis) bool {
 
 // Attended reports whether a referee is present that samples a stage. The cluster's referees run no native programs.
 func (s *Work) Attended(stage task.StageID, now task.Millis) bool {
-	until := s.registry.projects.At(s.jobOf(stage).Project).Attended
+	until := s.registry.projects.At(s.jobOf(stage).Project).Attendance.Until
 	if !s.platformOf(stage).Native() {
-		until = max(until, s.cluster.Attended)
+		until = max(until, s.cluster.Attendance.Until)
 	}
 	return s.sampled(stage) && (now-s.cluster.Leapt < until || s.PublisherWaits(s.stages.At(stage).Job, now))
 }

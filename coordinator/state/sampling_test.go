@@ -215,6 +215,24 @@ func TestASlowHostIsNotConvicted(t *testing.T) {
 	}
 }
 
+// No compare program runs if the exit codes differ, as when a native program crashes on the referee's CPU.
+func TestAnotherExitCodeConvictsOnlyWithinTheCPUClass(t *testing.T) {
+	s := pinnedSpec(1, 2)
+	s.Compare = &task.Compare{Program: program, Meter: 1, Limits: s.Limits}
+	w := newPinnedWorld(t, s)
+	w.vote("Ix Ax")
+	job, _ := w.s.Job(w.s.JobOf(w.stage))
+	j := sampledJob{world: w.world, stage: w.stage}
+	for exit, want := range []bool{false, true} {
+		r := ruling(0, 'y')
+		r.Outcome.Exit = task.Exit(exit)
+		w.must(&state.Rule{Request: w.request(publisher), Rule: protocol.Rule{Job: job.ID, Arch: "amd64", CPU: cpus['I'], Rulings: []protocol.Ruling{r}}})
+		if j.convicted(10) != want || j.convicted(20) {
+			t.Errorf("exit code %d convicted the referee's class: %t, and another: %t", exit, j.convicted(10), j.convicted(20))
+		}
+	}
+}
+
 func TestAConvictedVoteFallsWithTheRulingThatConfirmedIt(t *testing.T) {
 	j := newSampledJob(t, 2)
 	j.attend(protocol.MaxStay)
@@ -266,6 +284,28 @@ func TestARefutationLastsUntilEveryWrongResultHasItsErratum(t *testing.T) {
 	}
 }
 
+func TestRepeatingAFinalLieCannotBlockItsErratum(t *testing.T) {
+	j := newSampledJob(t, 1)
+	j.compute(0, wrong, 10, 20)
+	j.lead()
+	j.attend(protocol.MaxStay)
+	j.must(&state.Rule{Request: j.request(publisher), Rule: protocol.Rule{Job: j.id}, Final: []state.FinalResult{{Index: 0}}})
+	j.must(&state.Revise{Stage: j.stage, Next: 1, Index: task.Digest{1}, Exams: []state.Exam{{Was: new(ruling(0, wrong).Outcome)}}})
+	job, _ := j.s.Job(j.s.JobOf(j.stage))
+	examination, _ := j.s.Job(job.Exam)
+	exam := sampledJob{j.world, examination.ID, j.s.CurrentStage(job.Exam)}
+	exam.compute(0, wrong, 30)
+	if j.s.Trust.Disputes(exam.stage) != 1 {
+		t.Fatal("the repeated lie did not go to the referee")
+	}
+	if err := exam.rule(publisher, ruling(0, right)); err != nil || !exam.convicted(30) {
+		t.Fatalf("the colluder was not convicted: %v", err)
+	}
+	if exam.compute(0, right, 40); exam.value(0) != right {
+		t.Error("the right result was not accepted")
+	}
+}
+
 // The leader must be able to ask about every host, since most may not allow the project.
 func TestAStallNamesEveryTaker(t *testing.T) {
 	j := newSampledJob(t, 1)
@@ -305,6 +345,26 @@ func TestOnlyNamedKeysRefereeForTheCluster(t *testing.T) {
 	j.compute(0, wrong, 10, 20)
 	if err := j.rule(referee, ruling(0, right)); err != nil || !j.held() || !j.convicted(10) {
 		t.Errorf("the cluster's referee has no say: %v", err)
+	}
+}
+
+func TestASecondRefereeStandsBy(t *testing.T) {
+	j, first, second := newSampledJob(t, 1), key(203), key(204)
+	for _, referee := range []task.Key{first, second} {
+		j.must(&state.SetOperator{Request: j.request(operator), Operator: protocol.Operator{Key: referee, Role: protocol.RoleReadOnly, Referee: true}})
+	}
+	for k, step := range []struct {
+		after         task.Millis
+		attends, acts task.Key
+	}{{0, first, first}, {6000, first, first}, {6000, second, first}, {6000, second, second}, {0, first, second}} {
+		j.now += step.after
+		if k > 0 && !j.s.Work.Attended(j.stage, j.now) {
+			t.Errorf("before step %d, results could become final without a sample", k)
+		}
+		j.must(&state.Attend{Request: j.request(step.attends), Attend: protocol.Attend{Stay: 10_000}})
+		if j.s.Cluster().Attendance.Acting != step.acts {
+			t.Errorf("after step %d, the wrong referee acts", k)
+		}
 	}
 }
 

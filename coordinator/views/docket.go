@@ -23,7 +23,7 @@ func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case,
 		if refused = v.RefuseScope(reader, scope); refused != nil {
 			return
 		}
-		jobs := jobsIn(v, scope, now)
+		jobs := jobsIn(v, scope, reader, now)
 		for _, urgent := range []bool{true, false} {
 			for _, n := range jobs {
 				stage := v.CurrentStage(n)
@@ -62,8 +62,8 @@ func atStake(j *state.Job, st *state.Stage) task.Millis {
 }
 
 // jobsIn returns the jobs in a scope that run or await errata, with their examinations. A standing referee leaves a job
-// to a more specific one, since two samples would give the liars two chances.
-func jobsIn(v *state.State, scope protocol.Scope, now task.Millis) (jobs []task.JobNumber) {
+// to the acting one, or to a more specific one, since two samples would give the liars two chances.
+func jobsIn(v *state.State, scope protocol.Scope, referee task.Key, now task.Millis) (jobs []task.JobNumber) {
 	candidates := v.ActiveJobs()
 	if chain, ok := v.Chains.ByID(scope.Job); ok {
 		candidates = v.Chains.CurrentJobs(chain)
@@ -71,6 +71,10 @@ func jobsIn(v *state.State, scope protocol.Scope, now task.Millis) (jobs []task.
 		candidates = []task.JobNumber{n}
 	}
 	project, _ := v.ProjectByName(scope.Project)
+	acting := v.Cluster().Attendance.Acting
+	if project != 0 {
+		acting = v.Project(project).Attendance.Acting
+	}
 	for _, n := range candidates {
 		j, spec := v.Job(n)
 		switch {
@@ -79,7 +83,7 @@ func jobsIn(v *state.State, scope protocol.Scope, now task.Millis) (jobs []task.
 			jobs = append(jobs, n, j.Exam)
 		case !scope.Job.IsZero():
 			jobs = append(jobs, n)
-		case v.Work.PublisherWaits(n, now), project == 0 && v.ServiceTime(now) < v.Project(j.Project).Attended:
+		case referee != acting, v.Work.PublisherWaits(n, now), project == 0 && v.ServiceTime(now) < v.Project(j.Project).Attendance.Until:
 		case j.Project == project, project == 0 && !task.PlatformOf(spec.MeterOf(v.Stage(v.CurrentStage(n)).Level)).Native():
 			jobs = append(jobs, n)
 		}
