@@ -65,7 +65,7 @@ func (c *Client) Download(ctx context.Context, j protocol.JobView, dir string, o
 	if err != nil {
 		return nil, err
 	}
-	return f, cmp.Or(refuted, refuseErrata(j, report))
+	return f, cmp.Or(refuted, refuseErrata(j, report, c.logf))
 }
 
 func (c *Client) download(ctx context.Context, from publisher.Source, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {

@@ -65,6 +65,9 @@ func (a *attendance) end() {
 // publisher.CodeCheckFailed if wrong results remain. For other jobs, it warns of wrong results that the cluster knows.
 func (c *Client) certify(ctx context.Context, jobs ...protocol.JobView) (referee.Report, error) {
 	skipped := func(j protocol.JobView) bool { return c.referee() == nil || !c.Owns(j) || j.Forgotten() }
+	if c.account.Config.Sample > 0 && len(jobs) > 0 && !slices.ContainsFunc(jobs, c.Owns) {
+		c.logf("No sample is drawn, because job %s belongs to another account. To check it, fetch it and run: sheaf verify DIR --sample %d", jobs[0].Job, c.account.Config.Sample)
+	}
 	for _, j := range jobs {
 		if skipped(j) && j.HasWrongResults() {
 			c.logf("Job %s has results that are known to be wrong, and not all may be corrected here. See: sheaf job show %[1]s", j.Job)
@@ -147,13 +150,15 @@ func (s sampledSource) Spec(ctx context.Context, id task.JobID) ([]byte, error) 
 }
 
 // refuseErrata returns an error if a job has errata, since they do not change the fetched files. The errata of older
-// jobs rest on votes, and have never been an error.
-func refuseErrata(j protocol.JobView, report referee.Report) error {
-	for _, f := range report {
-		if f.Job == j.Job && f.Errata && j.Sample != nil {
-			return fmt.Errorf("the fetched files of job %s are %w: a sample found wrong results, which were already final. "+
-				"The corrections are in the errata directory, and sheaf job table applies them", f.Job, publisher.ErrWrongResults)
-		}
+// jobs rest on votes, and have never been an error, so those get a warning.
+func refuseErrata(j protocol.JobView, report referee.Report, warn func(format string, args ...any)) error {
+	switch {
+	case !slices.ContainsFunc(report, func(f referee.Finding) bool { return f.Job == j.Job && f.Errata }):
+	case j.Sample == nil:
+		warn("The fetched files of job %s are NOT certified, because its errata are not applied to them. sheaf job table applies the errata.", j.Job)
+	default:
+		return fmt.Errorf("the fetched files of job %s are %w: a sample found wrong results, which were already final. "+
+			"The corrections are in the errata directory, and sheaf job table applies them", j.Job, publisher.ErrWrongResults)
 	}
 	return nil
 }

@@ -64,8 +64,9 @@ func TestOnlyAJobsOwnConfirmedErrataFailAFetch(t *testing.T) {
 		"older":   {Job: task.JobID{1}},
 		"another": {Job: task.JobID{2}, Sample: &protocol.SampleView{}},
 	} {
-		if err := refuseErrata(j, report); (err != nil) != (name == "own") {
-			t.Errorf("%s: got %v", name, err)
+		warned := false
+		if err := refuseErrata(j, report, func(string, ...any) { warned = true }); (err != nil) != (name == "own") || warned != (name == "older") {
+			t.Errorf("%s: got %v, and a warning: %t", name, err, warned)
 		}
 	}
 }

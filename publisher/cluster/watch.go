@@ -9,6 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
@@ -34,8 +35,14 @@ func (c *Client) Watch(ctx context.Context, id task.JobID, progress func(publish
 		return status.State == publisher.Running, nil
 	})
 	attendance.end()
+	var report referee.Report
 	if err == nil {
-		_, err = c.certify(ctx, status.View)
+		report, err = c.certify(ctx, status.View)
+	}
+	if report != nil { // the sample may have certified, corrected or refuted the job
+		if j, err := c.Job(ctx, id); err == nil {
+			status.View.Sample, status.View.Errata = j.Sample, j.Errata
+		}
 	}
 	if err != nil {
 		return status, err

@@ -100,8 +100,12 @@ func (r *Referee) heal(ctx context.Context, v protocol.JobView, b *budget, age t
 		b.renew()
 		before := v.Errata
 		if v, err = r.jobView(ctx, v.Job); err != nil || v.Errata == before {
-			f.Why = fmt.Sprintf("The errata are not ready yet. Run this command again, and add --sample %d to lift its time limit", validation.DefaultSample(f.Tasks))
-			if obstacle != nil && !errors.Is(obstacle, context.DeadlineExceeded) {
+			switch {
+			case obstacle == nil:
+				f.Why = "Nobody has computed the errata. Run this command again when other volunteers have joined"
+			case errors.Is(obstacle, context.DeadlineExceeded):
+				f.Why = fmt.Sprintf("The errata are not ready yet. Run this command again, and add --sample %d to lift its time limit", validation.DefaultSample(f.Tasks))
+			default:
 				f.Why = "This machine could not confirm the errata: " + obstacle.Error()
 			}
 			break

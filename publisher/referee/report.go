@@ -48,7 +48,7 @@ func newFinding(id task.JobID, spec *task.JobSpec) Finding {
 }
 
 func stillRunning(id task.JobID) Finding {
-	return Finding{Job: id, SampleView: protocol.SampleView{State: protocol.SamplePending}, Why: "it is still running"}
+	return Finding{Job: id, SampleView: protocol.SampleView{State: protocol.SamplePending}, Why: "it is still running. sheaf job watch waits for it, and samples it"}
 }
 
 // risk returns the share of the job's results that can be wrong.
@@ -78,6 +78,11 @@ type Report []Finding
 // Certified reports whether a sample has certified every job.
 func (r Report) Certified() bool {
 	return len(r) > 0 && !slices.ContainsFunc(r, func(f Finding) bool { return f.State != protocol.SampleCertified })
+}
+
+// Complete reports whether every job is certified, and no sample is smaller than intended.
+func (r Report) Complete() bool {
+	return r.Certified() && !slices.ContainsFunc(r, func(f Finding) bool { return f.Why != "" })
 }
 
 // Confirm returns an error if a job is certified, but same reports that the caller has read something other than

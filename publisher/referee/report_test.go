@@ -18,6 +18,19 @@ func TestARunningJobIsTheWeakest(t *testing.T) {
 	}
 }
 
+func TestASampleThatEndedEarlyIsIncomplete(t *testing.T) {
+	whole, short := levelRecord{Sample: 20, Wanted: 20}, levelRecord{Sample: 2, Wanted: 20, Why: errTooSlow.Error()}
+	for k, levels := range [][]levelRecord{{whole, whole}, {short}, {whole, {Why: errOtherClass.Error()}}} {
+		f := Finding{SampleView: protocol.SampleView{Tasks: 100, Unchecked: 20}}
+		for level, x := range levels {
+			f.add(uint8(level), x)
+		}
+		if r := (Report{f}); !r.Certified() || r.Complete() != (k == 0) {
+			t.Errorf("case %d is complete: %t. %s", k, r.Complete(), r)
+		}
+	}
+}
+
 func TestTheSummarySaysIfReplicationWasGivenUp(t *testing.T) {
 	if got := (Report{{single: 2}, {single: 3}}).String(); !strings.Contains(got, "no second account was left to repeat 5 tasks") {
 		t.Errorf("got %q", got)

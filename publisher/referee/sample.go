@@ -241,25 +241,24 @@ func (s *sampler) mismatch(ctx context.Context, i uint64) (Mismatch, error) {
 	claimed := s.claimed[i]
 	accounts, cpus := s.returnedBy(ctx, s.level, i)
 	m := Mismatch{Job: s.id, Level: s.level, Index: i, Accounts: accounts, Failed: s.gaveUp(s.level, claimed.Exit)}
-	examined := s.spec.Compare != nil || s.level == 0 && s.spec.Prove != nil
-	if examined && !m.Failed {
-		m.Ruling = protocol.Ruling{Index: i, Outcome: claimed.Outcome, Rejects: true}
-	}
-	if s.spec.Prove != nil && examined && claimed.Exit == 0 {
+	m.Ruling = protocol.Ruling{Index: i, Outcome: claimed.Outcome, Rejects: true}
+	if s.level == 0 && s.spec.Prove != nil && claimed.Exit == 0 {
 		differs, err := s.differs(ctx, i)
 		if !differs {
 			return m, cmp.Or(err, errUnstable)
 		}
 		return m, nil
 	}
-	if s.native(s.level) && !examined && !m.Failed && !slices.Contains(cpus, local.Class().CPU) {
-		return m, errOtherClass
-	}
 	got, err := s.own(ctx, i)
 	if err != nil {
 		return m, fmt.Errorf("task %d: %w", i, err)
 	}
-	m.Ruling = cmp.Or(m.Ruling, protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work})
+	if s.spec.Compare == nil || got.Exit != claimed.Exit { // no program has rejected it
+		m.Ruling = protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work}
+		if s.native(s.level) && !m.Failed && !slices.Contains(cpus, local.Class().CPU) {
+			return m, errOtherClass
+		}
+	}
 	return m, s.repeat(ctx, i, s.below, got)
 }
 

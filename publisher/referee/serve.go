@@ -25,6 +25,8 @@ const (
 	stay = 45 * time.Second
 	// grace is the same for one that leaves. Other referees of the scope renew their attendance within that time.
 	grace = 5 * time.Second
+	// leastDisputeTime is how long disputes may wait for their rulings, unless the job has already run for longer.
+	leastDisputeTime = 5 * time.Minute
 	// desertedFor is the least time for which a job waits for new volunteers once all of them have been convicted.
 	desertedFor task.Millis = 20_000
 )
@@ -224,15 +226,20 @@ func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
 			return err
 		}
 	}
+	timed, stop := ctx, func() {}
+	if able && !h.patient() && !h.examination() {
+		timed, stop = context.WithTimeout(ctx, max(leastDisputeTime, h.age(h.view)))
+	}
+	defer stop()
 	h.each(len(disputes), func(k int) {
 		i := disputes[k]
 		rulings[k].Index = i
 		if !able || i >= h.spec.Count(h.level) {
 			return
 		}
-		got, err := h.compute(ctx, h.level, i, below)
+		got, err := h.compute(timed, h.level, i, below)
 		if err == nil && got.Exit != task.ExitFailed {
-			if errs[k] = h.repeat(ctx, i, below, got); errs[k] == nil {
+			if errs[k] = h.repeat(timed, i, below, got); errs[k] == nil {
 				rulings[k] = protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work}
 			}
 		}
@@ -242,14 +249,20 @@ func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
 		return nil
 	}
 	h.asked += uint64(len(disputes))
+	if timed.Err() != nil { // votes will be quicker from now on
+		h.asked = max(h.asked, h.disputeBudget())
+	}
 	err := h.rule(ctx, h.level, 0, rulings)
 	h.forget()
 	return err
 }
 
-// disputeBudget returns how many disputes the referee settles. An examination needs a ruling for every erratum.
+// examination reports whether the job checks another job's results. It then needs a ruling for every erratum.
+func (h *hearing) examination() bool { return h.spec.Split.Kind == task.SplitExams }
+
+// disputeBudget returns how many disputes the referee settles.
 func (h *hearing) disputeBudget() uint64 {
-	if h.spec.Split.Kind == task.SplitExams {
+	if h.examination() {
 		return math.MaxUint64
 	}
 	return validation.DisputeBudget(h.spec.Count(h.level))
@@ -268,7 +281,8 @@ func (h *hearing) certify(ctx context.Context, c protocol.Case) error {
 		if x.Wanted == 0 && len(x.Wrong) == 0 { // the cause may pass, or another referee may do better
 			return errors.New(x.Why)
 		}
-		replaceable := slices.ContainsFunc(x.Wrong, func(m Mismatch) bool { return !m.Failed || !slices.Contains(before, m.Index) })
+		// A task that has failed again after this hearing reopened it will not succeed a third time.
+		replaceable := slices.ContainsFunc(x.Wrong, func(m Mismatch) bool { return !m.Failed || h.ruled.IsZero() || !slices.Contains(before, m.Index) })
 		if replaceable && x.Root != h.ruled && x.Round < validation.LastRound {
 			h.Say("In the sample of job %s, %s. Their work is being computed again.", h.id, describe(x.Wrong))
 			h.budget.renew()

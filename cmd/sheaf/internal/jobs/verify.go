@@ -133,7 +133,7 @@ func (c *VerifyCommand) Run(a *app) error {
 		if r.Samples, err = c.recompute(a, cluster, c.Dir); err != nil {
 			return err
 		}
-		r.OK = r.Samples.Certified()
+		r.OK = r.Samples.Complete()
 	}
 	a.Print(r)
 	return c.conclude(a, r)

@@ -74,7 +74,7 @@ const slowJob, slowJobInALog = 2 * time.Second, time.Minute
 func follow(a *app, s *cli.Session, id task.JobID) (ended *protocol.JobView, err error) {
 	printed, since, meter := map[string]int{}, time.Now(), terminal.NewJobMeter(a)
 	note := waitNotes(a, s)
-	_, err = s.Watch(a.Context, id, func(status publisher.Status) {
+	last, err := s.Watch(a.Context, id, func(status publisher.Status) {
 		j := status.View
 		if a.JSON { // otherwise the meter says it
 			note(j)
@@ -100,9 +100,9 @@ func follow(a *app, s *cli.Session, id task.JobID) (ended *protocol.JobView, err
 		}
 	})
 	if ended == nil {
-		err = leave(a, s, id, err)
+		return nil, leave(a, s, id, err)
 	}
-	return ended, err
+	return &last.View, err
 }
 
 // waitNotes returns a function that says when volunteers start and stop compiling a job's program, and what blocks the
