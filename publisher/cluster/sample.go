@@ -66,7 +66,7 @@ func (a *attendance) end() {
 func (c *Client) certify(ctx context.Context, jobs ...protocol.JobView) (referee.Report, error) {
 	skipped := func(j protocol.JobView) bool { return c.referee() == nil || !c.Owns(j) || j.Forgotten() }
 	if c.account.Config.Sample > 0 && len(jobs) > 0 && !slices.ContainsFunc(jobs, c.Owns) {
-		c.logf("No sample is drawn, because job %s belongs to another account. To check it, fetch it and run: sheaf verify DIR --sample %d", jobs[0].Job, c.account.Config.Sample)
+		c.logf("No sample is drawn, because job %s belongs to another account. To check its fetched results, run: sheaf verify DIR --sample %d", jobs[0].Job, c.account.Config.Sample)
 	}
 	for _, j := range jobs {
 		if skipped(j) && j.HasWrongResults() {

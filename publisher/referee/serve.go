@@ -25,8 +25,9 @@ const (
 	stay = 45 * time.Second
 	// grace is the same for one that leaves. Other referees of the scope renew their attendance within that time.
 	grace = 5 * time.Second
-	// leastDisputeTime is how long disputes may wait for their rulings, unless the job has already run for longer.
-	leastDisputeTime = 5 * time.Minute
+	// A ruling may take a few times as long as the job has run. That is enough to wait for a core and compute a task twice.
+	rulingAges      = 4
+	leastRulingTime = 5 * time.Minute
 	// desertedFor is the least time for which a job waits for new volunteers once all of them have been convicted.
 	desertedFor task.Millis = 20_000
 )
@@ -226,22 +227,10 @@ func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
 			return err
 		}
 	}
-	timed, stop := ctx, func() {}
-	if able && !h.patient() && !h.examination() {
-		timed, stop = context.WithTimeout(ctx, max(leastDisputeTime, h.age(h.view)))
-	}
-	defer stop()
 	h.each(len(disputes), func(k int) {
-		i := disputes[k]
-		rulings[k].Index = i
-		if !able || i >= h.spec.Count(h.level) {
-			return
-		}
-		got, err := h.compute(timed, h.level, i, below)
-		if err == nil && got.Exit != task.ExitFailed {
-			if errs[k] = h.repeat(timed, i, below, got); errs[k] == nil {
-				rulings[k] = protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work}
-			}
+		rulings[k].Index = disputes[k]
+		if able && disputes[k] < h.spec.Count(h.level) {
+			rulings[k], errs[k] = h.ruling(ctx, disputes[k], below)
 		}
 	})
 	if slices.Contains(errs, errUnstable) {
@@ -249,12 +238,28 @@ func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
 		return nil
 	}
 	h.asked += uint64(len(disputes))
-	if timed.Err() != nil { // votes will be quicker from now on
+	if slices.Contains(errs, errOutOfTime) { // votes will be quicker
 		h.asked = max(h.asked, h.disputeBudget())
 	}
 	err := h.rule(ctx, h.level, 0, rulings)
 	h.forget()
 	return err
+}
+
+// ruling computes and repeats a disputed task. If that fails, the ruling leaves the task to the votes.
+func (h *hearing) ruling(ctx context.Context, i uint64, below map[uint64]result) (protocol.Ruling, error) {
+	if !h.patient() && !h.examination() {
+		var stop context.CancelFunc
+		ctx, stop = context.WithTimeoutCause(ctx, max(leastRulingTime, rulingAges*h.age(h.view)), errOutOfTime)
+		defer stop()
+	}
+	got, err := h.compute(ctx, h.level, i, below)
+	if err == nil && got.Exit != task.ExitFailed {
+		if err = h.repeat(ctx, i, below, got); err == nil {
+			return protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work}, nil
+		}
+	}
+	return protocol.Ruling{Index: i}, cmp.Or(context.Cause(ctx), err)
 }
 
 // examination reports whether the job checks another job's results. It then needs a ruling for every erratum.
@@ -281,7 +286,7 @@ func (h *hearing) certify(ctx context.Context, c protocol.Case) error {
 		if x.Wanted == 0 && len(x.Wrong) == 0 { // the cause may pass, or another referee may do better
 			return errors.New(x.Why)
 		}
-		// A task that has failed again after this hearing reopened it will not succeed a third time.
+		// A task that keeps failing is reopened again only in a hearing's first report.
 		replaceable := slices.ContainsFunc(x.Wrong, func(m Mismatch) bool { return !m.Failed || h.ruled.IsZero() || !slices.Contains(before, m.Index) })
 		if replaceable && x.Root != h.ruled && x.Round < validation.LastRound {
 			h.Say("In the sample of job %s, %s. Their work is being computed again.", h.id, describe(x.Wrong))
