@@ -45,17 +45,17 @@ func (s *Work) MayOvertake(a *Attempt) bool {
 // Losses are the attempts at a task that brought no result.
 type Losses struct {
 	Count     int
-	Last      task.Millis // when the latest of them ended; of a failure, when it began
+	Last      task.Millis // when the latest of them ended or, if that is unknown, when it began
 	Overtaken bool        // one of them was
 }
 
 // LossesAt finds those of a task.
 func (s *State) LossesAt(stage task.StageID, i uint64) (l Losses) {
 	for _, a := range s.Work.attemptsAt(stage, i) {
-		switch a.State {
-		case AttemptReturned:
+		switch {
+		case a.State == AttemptReturned, a.State == AttemptDropped && a.Deadline > s.cluster.Now: // a ban or a conviction keeps the deadline
 			l.Count, l.Last = l.Count+1, max(l.Last, s.Given(a))
-		case AttemptExpired, AttemptDropped:
+		case a.State == AttemptExpired, a.State == AttemptDropped:
 			l.Count, l.Last = l.Count+1, max(l.Last, a.Deadline)
 			l.Overtaken = l.Overtaken || a.Failure == overtaken
 		}

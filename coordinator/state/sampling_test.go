@@ -126,6 +126,19 @@ func TestAMismatchConvictsAndReopens(t *testing.T) {
 	j.copied()
 }
 
+// New hosts leave a task to others for some minutes after its last loss, so that time must not lie in the future.
+func TestATaskThatIsTakenBackDoesNotWaitForItsDeadline(t *testing.T) {
+	j := newSampledJob(t, 2)
+	j.compute(0, wrong, 10)
+	j.give(key(10), j.stage, 1)
+	if err := j.rule(publisher, ruling(0, right)); err != nil {
+		t.Fatal(err)
+	}
+	if l := j.s.LossesAt(j.stage, 1); l.Count != 1 || l.Last > j.now {
+		t.Errorf("at %d, the losses are %+v", j.now, l)
+	}
+}
+
 func TestACertificateMustFitItsJob(t *testing.T) {
 	j := newSampledJob(t, 1_000_000_000)
 	for _, c := range []protocol.Certificate{{Sample: 2_000_000_000}, {Sample: 500_000_000, Round: 30, Refuted: true}} {
