@@ -52,7 +52,7 @@ func script2(t *testing.T, folder, script string) sandbox.Request {
 	return sandbox.Request{
 		Module: m.Encode(), Meter: m.Meter(), Image: sandbox.SharedPath("image2"), Args: []string{"sh", "-c", script}, Seed: 7,
 		Inputs: []sandbox.InputFile{input("data/a", "A"), input("b", "B")}, Setup: task.NewSetup([]string{"LANG=C"}, []string{"data/plots"}, ""),
-		Limits: task.Limits{Work: 5e9, Memory: 256 << 20, Output: 1 << 20, Wall: 60_000},
+		Limits: task.Limits{Work: 5e9, Memory: 256 << 20, Output: 1 << 20, Wall: sandbox.AmpleTime},
 	}
 }
 

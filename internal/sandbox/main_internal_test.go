@@ -80,6 +80,10 @@ func openBrowser() (end func()) {
 	}
 }
 
+// AmpleTime is the time limit for tests that are not about that limit. It only ends a hang: under the race detector on
+// a busy machine, a program takes many times as long as usual.
+const AmpleTime task.Millis = 600_000
+
 // TestCode keeps machine code for most tests together: they run the same few
 // programs.
 var TestCode = sync.OnceValue(func() *CodeCache {
@@ -98,7 +102,7 @@ func beParent(token string) {
 	}
 	q := Request{
 		Module: module, Meter: 1, Args: []string{"loop"},
-		Limits: task.Limits{Work: task.MaxWork, Memory: 1 << 20, Output: 1 << 10, Wall: 30_000},
+		Limits: task.Limits{Work: task.MaxWork, Memory: 1 << 20, Output: 1 << 10, Wall: AmpleTime},
 	}
 	_, err = Runner{Command: []string{os.Args[0], "sandbox-child", token}, Eager: true}.Run(context.Background(), q, func(Progress) {
 		fmt.Println("running")

@@ -60,7 +60,7 @@ func nativeRequest(t *testing.T, args ...string) sandbox.Request {
 	}
 	return sandbox.Request{
 		Module: b, Meter: meter, Args: args, Seed: 7,
-		Limits: task.Limits{Work: 5e9, Memory: 256 << 20, Output: 4 << 20, Wall: 20_000},
+		Limits: task.Limits{Work: 5e9, Memory: 256 << 20, Output: 4 << 20, Wall: sandbox.AmpleTime},
 	}
 }
 

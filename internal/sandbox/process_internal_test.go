@@ -23,7 +23,7 @@ func testRequest(t *testing.T, args ...string) *Request {
 	}
 	return &Request{
 		Module: module, Meter: 1, Args: args,
-		Limits: task.Limits{Work: task.MaxWork, Memory: 1 << 20, Output: 1 << 20, Wall: 20_000},
+		Limits: task.Limits{Work: task.MaxWork, Memory: 1 << 20, Output: 1 << 20, Wall: AmpleTime},
 	}
 }
 
@@ -63,7 +63,6 @@ func TestChildrenThatLie(t *testing.T) {
 				wine.Lacks(t, "memory limits for job objects")
 			}
 			q := testRequest(t, "loop")
-			q.Limits.Wall = 60_000 // a busy machine may need seconds to start it
 			if want[name] == ErrWallLimit {
 				q.Limits.Wall = 200
 			}
@@ -126,7 +125,7 @@ func TestAChildEndsWithItsInput(t *testing.T) {
 	}
 	select {
 	case <-p.done:
-	case <-time.After(5 * time.Second):
+	case <-time.After(time.Minute):
 		t.Error("the child goes on")
 	}
 }

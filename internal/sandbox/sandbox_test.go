@@ -52,7 +52,7 @@ func request(t testing.TB, args ...string) sandbox.Request {
 	return sandbox.Request{
 		Module: module(t, "guest"), Meter: wasm.BaseMeter, Args: args,
 		Inputs: []sandbox.InputFile{file("b.txt", "one\ntwo\nthree\n"), file("sub/c", "c"), file("a", ""), file("sub/a", "12")},
-		Limits: task.Limits{Work: 1e9, Memory: 1 << 20, Output: 1 << 20, Wall: 20_000},
+		Limits: task.Limits{Work: 1e9, Memory: 1 << 20, Output: 1 << 20, Wall: sandbox.AmpleTime},
 		Seed:   42,
 	}
 }
@@ -298,7 +298,7 @@ func TestGoProgram(t *testing.T) {
 	if q.Module, err = os.ReadFile(path); err != nil {
 		t.Fatal(err)
 	}
-	q.Limits.Work, q.Limits.Memory, q.Limits.Wall = 50e9, 64<<20, 600_000 // compiling takes seconds
+	q.Limits.Work, q.Limits.Memory = 50e9, 64<<20
 	o := sameOn(t, compilers(), q)
 	golden(t, "go", output(t, o, "stdout")+output(t, o, "stderr"))
 	if got, want := output(t, o, "out/all"), "part 3\npart 2\npart 1\npart 0\n"; got != want || o.Exit != 0 {

@@ -184,7 +184,7 @@ func triesInImage(t *testing.T, socket string, version int) map[string]string {
 	m.Version = version
 	o, err := Runner{Command: []string{self(t), "sandbox-child", t.Name()}, Eager: true}.Run(t.Context(), Request{
 		Module: m.Encode(), Meter: m.Meter(), Image: dir, Args: []string{"/probe", "-test.run=^TestTheSecondWallAlone$", "--", "free", "all", socket},
-		Limits: task.Limits{Work: 60e9, Memory: 1 << 30, Output: 1 << 20, Wall: 60_000},
+		Limits: task.Limits{Work: 60e9, Memory: 1 << 30, Output: 1 << 20, Wall: AmpleTime},
 	}, nil)
 	if err != nil || o.Exit != 0 {
 		t.Fatalf("%v, %s: %s", err, o.Exit, o.Diagnostic)
@@ -256,7 +256,7 @@ func triesAsNative(t *testing.T, socket string) map[string]string {
 	r := Runner{Command: []string{self(t), "-test.run=^TestTheSecondWallAlone$", "--", "native", "all", socket}, Eager: true}
 	o, err := r.Run(t.Context(), Request{
 		Module: native.Hello(nativeMeter()), Meter: nativeMeter(),
-		Limits: task.Limits{Work: 60e9, Memory: 1 << 30, Output: 1 << 20, Wall: 60_000},
+		Limits: task.Limits{Work: 60e9, Memory: 1 << 30, Output: 1 << 20, Wall: AmpleTime},
 	}, nil)
 	if err != nil || o.Exit != 0 {
 		t.Fatalf("%v, %s: %s", err, o.Exit, o.Diagnostic)

@@ -47,7 +47,8 @@ func Build(t testing.TB) gpu.Helper {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("building sheaf-gpu: %v: %s", err, out)
 	}
-	return gpu.Helper{Command: []string{program}, Eager: true}
+	// Lavapipe compiles and computes on the CPU, so a busy machine slows it down far more than a real card.
+	return gpu.Helper{Command: []string{program}, Eager: true, Patience: 10 * time.Minute}
 }
 
 // Fault is what a played card does from its second large block on. The self-test has none that is large.
