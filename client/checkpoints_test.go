@@ -51,7 +51,7 @@ func TestARestartedAgentGoesOnWithItsTask(t *testing.T) {
 	var given task.Task
 	id := c.task(c.blob(module), func(a *protocol.Attempt) {
 		a.Task.Inputs = []task.InputRange{{Path: "steps", Blob: file, Length: int64(len(input)), Digest: file}}
-		a.Task.Limits.Work = 1e12
+		a.Task.Limits.Work, a.Task.Limits.Wall = 1e12, 600_000
 		sign(a)
 		given = a.Task
 	})
@@ -141,11 +141,11 @@ func killOnce(t *testing.T, dir, url, state string) string {
 	if err := child.Start(); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), slow.Patience)
 	defer cancel()
 	for {
 		if ctx.Err() != nil {
-			t.Errorf("no new state in a minute")
+			t.Errorf("no new state in %v", slow.Patience)
 			break
 		}
 		if now, err := os.Stat(state); err == nil && (before == nil || !os.SameFile(now, before) || !now.ModTime().Equal(before.ModTime())) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -137,7 +138,7 @@ func killAt(t *testing.T, dir, url, moment string, skip int) {
 // finish lets an agent end what the killed ones left, and compares.
 func finish(t *testing.T, c *coordinator, dir, url string, last []byte, before int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), slow.Patience)
 	defer cancel()
 	a, err := client.Open(realConfig(dir, url, &fakeSandbox{}))
 	if err != nil {
@@ -234,7 +235,7 @@ func TestRealSandbox(t *testing.T) {
 	}, "read")
 	write := c.task(program, nil, "write")
 	trap := c.task(program, nil, "abort")
-	slow := c.task(program, func(a *protocol.Attempt) {
+	endless := c.task(program, func(a *protocol.Attempt) {
 		a.Task.Limits.Wall, a.Task.Limits.Work = 1000, task.MaxWork
 		sign(a)
 	}, "loop")
@@ -244,8 +245,8 @@ func TestRealSandbox(t *testing.T) {
 	go func() {
 		done <- runAgent(ctx, realConfig(t.TempDir(), server.URL, sandbox.Runner{Command: []string{self, childSandbox, t.Name()}}))
 	}()
-	for _, id := range []task.AttemptID{read, write, trap, slow, count} {
-		waiting, end := context.WithTimeout(ctx, 20*time.Second)
+	for _, id := range []task.AttemptID{read, write, trap, endless, count} {
+		waiting, end := context.WithTimeout(ctx, slow.Patience)
 		ok := c.wait(waiting, func() bool { return c.reported(id) != nil })
 		end()
 		if !ok {
@@ -265,7 +266,7 @@ func TestRealSandbox(t *testing.T) {
 	if r := c.reported(trap); r.Exit != task.ExitUnreachable || r.Work == 0 {
 		t.Errorf("the program that traps: exit %v, work %d", r.Exit, r.Work)
 	}
-	if r := c.reported(slow); r.Failure != protocol.FailureWall {
+	if r := c.reported(endless); r.Failure != protocol.FailureWall {
 		t.Errorf("the program that is too slow: %v %q", r.Failure, r.Note)
 	}
 	if got := c.stdout(count); len(got) != 17 {

@@ -50,7 +50,7 @@ func (l language) run(t testing.TB, texts string, args ...string) result {
 	t.Helper()
 	q := sandbox.Request{
 		Module: l.module, Meter: wasm.MatrixMeter, Args: args,
-		Limits: task.Limits{Work: 1e11, Memory: 64 << 20, Output: 1 << 24, Wall: 60_000},
+		Limits: task.Limits{Work: 1e11, Memory: 64 << 20, Output: 1 << 24, Wall: 600_000},
 		Inputs: []sandbox.InputFile{
 			{Path: "model.bin", Size: int64(len(l.model)), Content: bytes.NewReader(l.model)},
 			{Path: "texts.txt", Size: int64(len(texts)), Content: strings.NewReader(texts)},

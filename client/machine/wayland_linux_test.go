@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 )
 
 // screen is a compositor's part of a conversation, as far as it is needed.
@@ -102,7 +104,7 @@ func TestCompositor(t *testing.T) {
 // within waits until something holds.
 func within(t *testing.T, holds func() bool) {
 	t.Helper()
-	for range 500 {
+	for end := time.Now().Add(slow.Patience); time.Now().Before(end); {
 		if holds() {
 			return
 		}

@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -25,6 +26,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/control"
 	"github.com/sheafgrid/sheaf/client/supervise"
 	"github.com/sheafgrid/sheaf/client/update"
+	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/lab/system"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -36,7 +38,7 @@ import (
 //	good    a client that answers its owner
 //	mute    one that starts and never answers
 //	dies    one that ends at once
-//	faints  one that answers, and ends soon after
+//	faints  one that answers once, and ends at the next question
 //	once    one that works the first time only
 //	crashes one in which every task fails
 const mark = "\nsheaf-fake "
@@ -102,6 +104,19 @@ type idle struct{ control.Machine }
 func (idle) Status() control.Status                       { return control.Status{} }
 func (idle) Change(context.Context, control.Change) error { return nil }
 
+type fainting struct {
+	idle
+	asked atomic.Bool
+}
+
+func (f *fainting) Status() control.Status {
+	if f.asked.Swap(true) {
+		fmt.Fprintln(os.Stderr, "it was too much")
+		os.Exit(2)
+	}
+	return control.Status{}
+}
+
 func fakeClient(ctx context.Context, dir, kind string) error {
 	been := filepath.Join(dir, "been-here")
 	_, err := os.Stat(been)
@@ -110,8 +125,6 @@ func fakeClient(ctx context.Context, dir, kind string) error {
 		return errors.New("the journal cannot be read")
 	case kind == "mute":
 		select {} // not even SIGTERM ends it
-	case kind == "faints":
-		time.AfterFunc(50*time.Millisecond, func() { panic("it was too much") })
 	}
 	if os.Getenv(update.TrialMark) == "" {
 		return errors.New("nobody starts it but to try it")
@@ -125,6 +138,9 @@ func fakeClient(ctx context.Context, dir, kind string) error {
 	if err != nil {
 		return err
 	}
+	if kind == "faints" {
+		return control.Serve(ctx, l, &fainting{})
+	}
 	return control.Serve(ctx, l, idle{})
 }
 
@@ -135,7 +151,7 @@ func updater(path, dir, version string) *update.Updater {
 		panic(err) // a mistake in a test
 	}
 	return &update.Updater{Dir: dir, Version: v, Program: update.At(path), Task: update.Task{Module: []byte("42"), Stdout: "42"}, Trial: &update.Trial{
-		Args: []string{"client", "run", "--data", dir}, Within: 30 * time.Second, Lives: 200 * time.Millisecond,
+		Args: []string{"client", "run", "--data", dir}, Within: slow.Patience, Lives: 200 * time.Millisecond,
 		Answers: func(ctx context.Context) error {
 			_, err := control.Ask(ctx, dir, nil)
 			return err

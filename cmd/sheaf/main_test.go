@@ -338,7 +338,7 @@ func accepted(ts *testscript.TestScript, _ bool, args []string) {
 	}
 	want, err := strconv.ParseUint(args[1], 10, 64)
 	ts.Check(err)
-	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(slow.Patience); ; time.Sleep(50 * time.Millisecond) {
 		var j protocol.JobView
 		ts.Check(ts.Exec("sheaf", "job", "show", args[0], "--json"))
 		ts.Check(json.Unmarshal([]byte(ts.ReadFile("stdout")), &j))
@@ -358,7 +358,7 @@ func appears(ts *testscript.TestScript, _ bool, args []string) {
 		ts.Fatalf("usage: appears FILE")
 	}
 	path := ts.MkAbs(args[0])
-	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(slow.Patience); ; time.Sleep(10 * time.Millisecond) {
 		info, err := os.Stat(path)
 		if err == nil && info.Size() > 0 {
 			return

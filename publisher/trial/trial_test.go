@@ -110,7 +110,7 @@ func TestTry(t *testing.T) {
 func TestProgramsThatFail(t *testing.T) {
 	samples, reductions := try(t, job(t, "guest.wasm", `args: ["{do}"]
 split: {grid: {do: [abort, loop, none]}}
-limits: {work: 1M, memory: 1MiB, output: 1KiB, wall: 20s}
+limits: {work: 1M, memory: 1MiB, output: 1KiB, wall: 5m}
 reduce: {program: $PROGRAM, fan_in: 2}
 `), 10)
 	if samples[1].Needs != 0 {
