@@ -67,6 +67,9 @@ type ChainView struct {
 	Marked    int        `json:"marked,omitempty"` // jobs that went on from a result which was corrected later
 	Steps     []StepView `json:"steps,omitempty"`  // not in lists
 	Stop      *StopView  `json:"stop,omitempty"`   // set if the chain has stopped
+
+	Certified int `json:"certified,omitempty"` // jobs that a sample has certified; not in lists
+	Refuted   int `json:"refuted,omitempty"`   // jobs in which a sample found wrong results that were not replaced; not in lists
 }
 
 // StopView tells programs why a chain has stopped.

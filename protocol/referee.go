@@ -3,7 +3,6 @@ package protocol
 import (
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/task"
@@ -113,11 +112,12 @@ type SampleView struct {
 	Round       uint8  `json:"failed_samples,omitempty"`      // how many samples of level 0 have contained a wrong result
 	Unchecked   uint64 `json:"reduction_unchecked,omitempty"` // tasks of the reduction that were not recomputed
 	Errata      bool   `json:"with_errata,omitempty"`         // final results were corrected, so a certificate holds only with the corrections
+	Proof       bool   `json:"by_proof,omitempty"`            // the sample runs the job's proof program on the results, instead of recomputing them
 }
 
 // Unsampled returns the view of a job that no sample has met.
 func Unsampled(spec *task.JobSpec) SampleView {
-	v := SampleView{State: SampleUncertified, Tasks: spec.Count(0), WrongAtMost: spec.Count(0)}
+	v := SampleView{State: SampleUncertified, Tasks: spec.Count(0), WrongAtMost: spec.Count(0), Proof: spec.Prove != nil}
 	for level := uint8(1); level < spec.Levels(); level++ {
 		v.Unchecked += spec.Count(level)
 	}
@@ -126,8 +126,6 @@ func Unsampled(spec *task.JobSpec) SampleView {
 
 // String says what the sample shows, as a clause.
 func (v SampleView) String() string {
-	text := fmt.Sprintf("certified: %s of %s tasks were recomputed and match, so at most %s (%s %%) can be wrong, at 95 %% confidence",
-		quantity.Grouped(v.Sample), quantity.Grouped(v.Tasks), quantity.Grouped(v.WrongAtMost), percentUp(v.WrongAtMost, v.Tasks))
 	switch {
 	case v.State == SamplePending:
 		return "not sampled yet"
@@ -135,24 +133,44 @@ func (v SampleView) String() string {
 		return "not certified: a referee found wrong results that were not replaced, or only convicted volunteers were left"
 	case v.State != SampleCertified:
 		return "not certified: no referee's sample confirms the results, so they rest on the volunteers' word"
-	case v.Sample == v.Tasks:
-		text = "certified: every task was recomputed, and all results match"
-	case v.WrongAtMost == 0:
-		text = fmt.Sprintf("certified: %s of %s tasks were recomputed and match, so no result is wrong, at 95 %% confidence", quantity.Grouped(v.Sample), quantity.Grouped(v.Tasks))
 	}
+	text := "certified"
 	if v.Errata {
-		text = strings.Replace(text, "certified", "certified with its errata applied", 1)
+		text += " with its errata applied"
 	}
+	text += ": " + v.evidence()
 	if v.Unchecked > 0 {
 		text += fmt.Sprintf("; the reduction is not certified, because %s of its tasks were not recomputed", quantity.Grouped(v.Unchecked))
 	}
 	return text
 }
 
-// HasWrongResults reports whether the cluster knows that some of a job's or a chain's results are wrong as released.
-func (j *JobView) HasWrongResults() bool {
-	return j.Errata > 0 || j.Sample != nil && j.Sample.State == SampleRefuted
+// evidence says what a certificate rests on.
+func (v SampleView) evidence() string {
+	all, some := "every task was recomputed, and all results match", "tasks were recomputed and match"
+	if v.Proof {
+		all, some = "every result has passed the job's proof program", "results have passed the job's proof program"
+	}
+	if v.Sample == v.Tasks {
+		return all
+	}
+	bound := "no result is wrong"
+	if v.WrongAtMost > 0 {
+		bound = fmt.Sprintf("at most %s (%s %%) can be wrong", quantity.Grouped(v.WrongAtMost), percentUp(v.WrongAtMost, v.Tasks))
+	}
+	return fmt.Sprintf("%s of %s %s, so %s, at 95 %% confidence", quantity.Grouped(v.Sample), quantity.Grouped(v.Tasks), some, bound)
 }
+
+// Is reports whether the sample is in a state. A job from before cluster version 4 has a nil view, which is in none.
+func (v *SampleView) Is(state string) bool { return v != nil && v.State == state }
+
+// Refuted reports whether a referee has found wrong results in a job or a chain that have not been corrected.
+func (j *JobView) Refuted() bool {
+	return j.Sample.Is(SampleRefuted) || j.Chain != nil && j.Chain.Refuted > 0
+}
+
+// HasWrongResults reports whether the cluster knows that some of a job's or a chain's results are wrong as released.
+func (j *JobView) HasWrongResults() bool { return j.Errata > 0 || j.Refuted() }
 
 // percentUp formats a share as a percentage, rounded up to two significant digits so that a bound stays true.
 func percentUp(part, whole uint64) string {

@@ -180,15 +180,16 @@ type LevelView struct {
 
 // Progress is what only the publisher sees while a job runs.
 type Progress struct {
-	Level    uint8  `json:"level"`              // the current level, which accepted and failed are counted in
-	Accepted uint64 `json:"accepted"`           // tasks of the current level with an accepted result
-	Failed   uint64 `json:"failed"`             // tasks of the current level that ended failed
-	Attempts uint64 `json:"attempts"`           // handed out, all levels
-	Returned uint64 `json:"returned"`           // that brought a result, all levels
-	Wrong    uint64 `json:"wrong"`              // that brought a wrong one, all levels
-	Credit   int64  `json:"credit"`             // granted, all levels
-	Disputed uint64 `json:"disputed,omitempty"` // tasks of the current level that wait for a referee of the project's
-	Readable bool   `json:"readable,omitempty"` // the publisher can read accepted results that are not final
+	Level    uint8  `json:"level"`                       // the current level, which accepted and failed are counted in
+	Accepted uint64 `json:"accepted"`                    // tasks of the current level with an accepted result
+	Failed   uint64 `json:"failed"`                      // tasks of the current level that ended failed
+	Attempts uint64 `json:"attempts"`                    // handed out, all levels
+	Returned uint64 `json:"returned"`                    // that brought a result, all levels
+	Wrong    uint64 `json:"wrong"`                       // that brought a wrong one, all levels
+	Credit   int64  `json:"credit"`                      // granted, all levels
+	Disputed uint64 `json:"disputed,omitempty"`          // tasks of the current level that wait for a referee of the project's
+	Excluded uint64 `json:"excluded_accounts,omitempty"` // accounts that a referee has convicted over this job's results
+	Readable bool   `json:"readable,omitempty"`          // the publisher can read accepted results that are not final
 	// WrongAtMost is how many of 10⁹ results may be wrong, at 95 % confidence. It is set for a job with a bound, once a
 	// sample has certified it. Before cluster version 4 it is an estimate from spot checks, and AssumesHonest is set.
 	WrongAtMost   uint32 `json:"wrong_at_most_per_billion,omitempty"`

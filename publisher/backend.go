@@ -78,7 +78,7 @@ func (s Status) Err() error {
 		failed, all = failed+l.Errors+l.Failed, all+l.Tasks
 	}
 	switch {
-	case s.State == Cancelled && j.Sample != nil && j.Sample.State == protocol.SampleRefuted:
+	case s.State == Cancelled && j.Sample.Is(protocol.SampleRefuted):
 		return fmt.Errorf("job %s is %w: a referee stopped it, because its wrong results could not be replaced or only convicted volunteers were left", j.Job, ErrWrongResults)
 	case j.Reason != "":
 		return CodeCancelled.Errorf("job %s was cancelled by an operator. Reason: %s", j.Job, terminal.Printable(j.Reason))

@@ -120,6 +120,9 @@ func newFetcher(ctx context.Context, source Source, job task.JobID, o FetchOptio
 		Format: ManifestFormat, Cluster: cluster, Job: job, Name: f.spec.Name, Project: f.view.Project, Publisher: f.view.Publisher,
 		State: cleanText(f.view.State), Outputs: OutputsAll, SpecDigest: task.Sum(f.specRaw), Spec: newSpecText(f.spec),
 	}
+	if f.view.Refuted() {
+		f.manifest.Format, f.manifest.Refuted = refutedFormat, true
+	}
 	if o.OnlyReduced {
 		f.manifest.Outputs = OutputsReduced
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -217,6 +218,19 @@ func (f *ChainFolder) Table(r table.Reader) (t table.Table, rounds bool, err err
 		}
 	}
 	return r.Rounds(all), true, err
+}
+
+// Refuted reports whether Manifest.Refuted is set for one of the chain's readable jobs.
+func (f *ChainFolder) Refuted() bool {
+	for i, s := range f.Manifest.Steps {
+		for k := range s.Rounds {
+			b, _ := fsutil.ReadSmall(context.Background(), filepath.Join(f.JobDir(i, uint32(k+1)), manifestName), maxManifest)
+			if m, _, err := decodeManifest(b); err == nil && m.Refuted {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // shownStep returns the step whose table stands for the chain. That is the last step, unless a local run has stopped at

@@ -13,8 +13,11 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// ManifestFormat is the version of the folder's format that this program writes, and the only one that it reads.
+// ManifestFormat is the version of the folder's format, unless Manifest.Refuted is set.
 const ManifestFormat = 1
+
+// refutedFormat adds Manifest.Refuted. Older programs refuse it, instead of showing wrong results without a warning.
+const refutedFormat = 2
 
 // maxManifest is in bytes: a specification of protocol.MaxSpec is at most six times as long as JSON.
 const maxManifest = 4 << 20
@@ -51,6 +54,9 @@ type Manifest struct {
 
 	// Sites counts the results in the directory that were confirmed within a trusted site.
 	Sites []protocol.SiteResults `json:"confirmed_within,omitempty"`
+
+	// Refuted is set if a sample had found wrong results that were not corrected when the job was fetched.
+	Refuted bool `json:"refuted,omitempty"`
 
 	// Checksum is the SHA-256 of the manifest with 64 zeros in its place.
 	Checksum string `json:"checksum"`
@@ -123,14 +129,14 @@ func decodeManifest(b []byte) (m *Manifest, damaged, err error) {
 	if err := json.Unmarshal(b, &probe); err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", ErrManifest, err)
 	}
-	if probe.Format > ManifestFormat {
-		return nil, nil, fmt.Errorf("%w: it uses format %d, but this version reads format %d; update sheaf", ErrManifest, probe.Format, ManifestFormat)
+	if probe.Format > refutedFormat {
+		return nil, nil, fmt.Errorf("%w: it uses format %d, but this version reads format %d; update sheaf", ErrManifest, probe.Format, refutedFormat)
 	}
 	m = &Manifest{}
 	if err := json.Unmarshal(b, m); err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", ErrManifest, err)
 	}
-	if m.Format != ManifestFormat {
+	if m.Format < ManifestFormat {
 		return nil, nil, fmt.Errorf("%w: it uses format %d, expected %d", ErrManifest, m.Format, ManifestFormat)
 	}
 	want, err := m.encode()

@@ -39,6 +39,7 @@ type Report struct {
 	Provisional uint64 // results that were not final: they are as they were fetched, and no root covers them
 	TakenOver   uint64 // of Released: reused from earlier jobs, which have the evidence
 	Errata      uint64 // results that turned out to be wrong since: the right ones are here, too
+	Refuted     bool   // see Manifest.Refuted
 
 	TrustedSites bool                   // the job let a trusted site's machines confirm each other
 	Sites        []protocol.SiteResults // the results that were confirmed in that way

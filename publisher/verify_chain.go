@@ -152,6 +152,7 @@ func (r *Report) include(dir string, part *Report) {
 		r.add(dir+"/"+p.File, "%s", p.Text)
 	}
 	r.More, r.Bytes = r.More+part.More, r.Bytes+part.Bytes
+	r.Refuted = r.Refuted || part.Refuted
 	r.TrustedSites, r.Sites = r.TrustedSites || part.TrustedSites, protocol.AddSiteResults(r.Sites, part.Sites...)
 	for sum, n := range map[*uint64]uint64{
 		&r.Released: part.Released, &r.Failed: part.Failed, &r.Errors: part.Errors, &r.Empty: part.Empty, &r.Unreduced: part.Unreduced,

@@ -270,7 +270,7 @@ func TestVerifyOfNoFolder(t *testing.T) {
 			t.Errorf("%s: got %v, want ErrManifest", d, err)
 		}
 	}
-	for _, content := range []string{"", "{}", "[", `{"format":2}`, strings.Repeat(" ", 5<<20)} {
+	for _, content := range []string{"", "{}", "[", `{"format":2}`, `{"format":3}`, strings.Repeat(" ", 5<<20)} {
 		if err := os.WriteFile(filepath.Join(dir, "manifest.json"), []byte(content), 0o644); err != nil {
 			t.Fatal(err)
 		}

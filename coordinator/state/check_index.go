@@ -30,7 +30,7 @@ func (c *checker) index() {
 	t, u := &s.Trust, &again.Trust
 	c.expect(maps.Equal(t.present, u.present) && t.examined.Equal(&u.examined), "index: jobs %v are being examined, but the index has %v", slices.Collect(u.examined.From(0)), slices.Collect(t.examined.From(0)))
 	c.expect(maps.Equal(t.caseAt, u.caseAt) && maps.EqualFunc(t.errataOf, u.errataOf, slices.Equal), "index: mismatch in cases or corrections")
-	c.expect(maps.Equal(t.latest, u.latest), "index: mismatch in convictions")
+	c.expect(maps.Equal(t.latest, u.latest) && maps.Equal(t.byJob, u.byJob), "index: mismatch in convictions")
 	c.workIndex(&s.Work, &again.Work)
 	stages := func(with string, found, derived *pages.Set[task.StageID]) {
 		c.expect(found.Equal(derived), "index: mismatch in the set of stages with %s", with)

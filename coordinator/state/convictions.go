@@ -34,6 +34,7 @@ type convictions struct {
 	table pages.Table[uint32, Conviction]
 	// latest finds an account's newest conviction by a publisher, or by any publisher under publisher 0.
 	latest map[convictionKey]uint32
+	byJob  map[task.JobID]uint64
 }
 
 type convictionKey struct {
@@ -46,7 +47,11 @@ func (c *Conviction) key() convictionKey { return convictionKey{c.Publisher, c.A
 func (s *convictions) index(place uint32) {
 	c := s.table.At(place)
 	s.latest[c.key()], s.latest[convictionKey{account: c.Account}] = place, place
+	s.byJob[c.Finding.Job]++
 }
+
+// ConvictionsIn returns how many convictions a job's results have led to.
+func (s *convictions) ConvictionsIn(job task.JobID) uint64 { return s.byJob[job] }
 
 // since returns an account's conviction if it was in force at some time from the given one on, and otherwise nil.
 func (s *convictions) since(key convictionKey, from task.Millis) *Conviction {

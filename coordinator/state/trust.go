@@ -70,7 +70,7 @@ func newTrust(s *State) Trust {
 		ballots{reputation: reputation{neighbours: n, present: map[lifeKey]uint32{}}},
 		auditor{neighbours: n, caseAt: map[caseKey]uint32{}},
 		reviser{neighbours: n, errataOf: map[task.StageID][]uint32{}},
-		convictions{neighbours: n, latest: map[convictionKey]uint32{}},
+		convictions{neighbours: n, latest: map[convictionKey]uint32{}, byJob: map[task.JobID]uint64{}},
 	}
 }
 

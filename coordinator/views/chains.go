@@ -82,7 +82,7 @@ func chainView(v *state.State, n state.ChainNumber, reader task.Key, there *Cens
 			one.After = append(one.After, l.Name)
 		}
 		for r := range v.Chains.Rounds(step) {
-			j, _ := v.Job(r.Job)
+			j, jobSpec := v.Job(r.Job)
 			one.Rounds = append(one.Rounds, protocol.RoundView{Job: j.ID, State: jobStates[j.State], Reused: r.Reused, Printed: r.Printed, Marked: r.Marked, Failed: v.Work.FailedInPart(r.Job)})
 			ofStep = append(ofStep, task.RoundRoots{First: v.Stage(j.Stages[0]).Root, Last: v.Stage(v.CurrentStage(r.Job)).Root})
 			if !r.Ended && j.State == state.JobDone && out.State == "running" {
@@ -90,6 +90,12 @@ func chainView(v *state.State, n state.ChainNumber, reader task.Key, there *Cens
 			}
 			for _, stage := range j.Stages {
 				out.Errata += v.Trust.Errata(stage)
+			}
+			switch sample := sampleView(v, j, jobSpec); {
+			case sample.Is(protocol.SampleCertified) && !sample.Errata: // errata do not reach the later jobs
+				out.Chain.Certified++
+			case sample.Is(protocol.SampleRefuted):
+				out.Chain.Refuted++
 			}
 			out.CPUDifference = preferConfirmed(out.CPUDifference, cpuDifference(v, j, reader))
 			out.Sites = protocol.AddSiteResults(out.Sites, siteResults(v, j)...)

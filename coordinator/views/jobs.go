@@ -200,11 +200,11 @@ func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView 
 		st := v.Stage(id)
 		out.Progress = &protocol.Progress{
 			Level: st.Level, Accepted: st.Accepted, Failed: st.Failed, Attempts: j.Attempts, Returned: j.Returned, Wrong: j.Wrong, Credit: j.Credit,
-			Disputed: v.Trust.Disputes(id), Readable: j.ShowsProvisional(), Energy: v.Shares.Electricity(n).Energy(),
+			Disputed: v.Trust.Disputes(id), Excluded: v.Trust.ConvictionsIn(j.ID), Readable: j.ShowsProvisional(), Energy: v.Shares.Electricity(n).Energy(),
 		}
 		if j.State != state.JobCancelled && v.Trust.HasBound(id) {
 			out.Progress.WrongAtMost, out.Progress.AssumesHonest = v.Trust.Outlook(id).Share(), true
-		} else if x := out.Sample; out.Bound > 0 && x != nil && x.State == protocol.SampleCertified {
+		} else if x := out.Sample; out.Bound > 0 && x.Is(protocol.SampleCertified) {
 			out.Progress.WrongAtMost = uint32((x.WrongAtMost*task.BoundScale + x.Tasks - 1) / x.Tasks)
 		}
 	}

@@ -172,7 +172,7 @@ func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobS
 			v.Trust.Disputes(id), refereeAway(v, j.Project))
 	case proved && j.Wrong > 0 && waiting:
 		return fmt.Sprintf("The job's proof program has rejected some results (%d), and those tasks are waiting for a volunteer with another account. "+
-			"If it rejects every result for a task, test the program with sheaf app check.", j.Wrong)
+			"If sheaf app check accepts the job on your machine, the volunteers are the likely cause.", j.Wrong)
 	case v.Trust.Tied(id):
 		return "Some tasks are tied between different results, and need another volunteer to break the tie. Otherwise, they will fail a day after their deadline."
 	case awaitedClasses(v, id) != 0:

@@ -81,7 +81,7 @@ func differenceText(d *protocol.Difference) string {
 func disagreementAdvice(d protocol.Disagreement) string {
 	const check = " Test the program on your machine with: sheaf app check JOBFILE"
 	if !d.Example.Native {
-		return "Programs in the sandbox are deterministic, so the usual cause is a faulty or dishonest machine, which other volunteers outvote. " +
+		return "Programs in the sandbox are deterministic, so the usual cause is a faulty or dishonest machine. " +
 			"If it happens on many machines, the program may recurse too deeply or write the bits of a NaN." + check
 	}
 	if d.ByClass > 0 && d.Undecided+d.Failed == 0 {

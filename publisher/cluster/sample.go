@@ -71,6 +71,8 @@ func (c *Client) certify(ctx context.Context, jobs ...protocol.JobView) (referee
 	for _, j := range jobs {
 		if skipped(j) && j.HasWrongResults() {
 			c.logf("Job %s has results that are known to be wrong, and not all may be corrected here. See: sheaf job show %[1]s", j.Job)
+		} else if c.referee() != nil && !c.Owns(j) && j.Sample.Is(protocol.SampleUncertified) {
+			c.logf("Job %s is %s.", j.Job, j.Sample)
 		}
 	}
 	jobs = slices.DeleteFunc(jobs, skipped)
@@ -100,7 +102,7 @@ type checked struct {
 
 func outcomes(jobs []protocol.JobView) (text string) {
 	for _, j := range jobs {
-		text += fmt.Sprintln(j.Job, j.State, j.ResultRoot, j.Errata, referee.Refuted(j), cmp.Or(j.Chain, &protocol.ChainView{}).Rounds)
+		text += fmt.Sprintln(j.Job, j.State, j.ResultRoot, j.Errata, j.Refuted(), cmp.Or(j.Chain, &protocol.ChainView{}).Rounds)
 	}
 	return text
 }
@@ -140,6 +142,11 @@ type sampledSource struct {
 
 func (s sampledSource) Job(ctx context.Context, id task.JobID) (protocol.JobView, error) {
 	v, err := s.ownSource.Job(ctx, id)
+	for _, f := range s.report {
+		if f.Job == id && f.Is(protocol.SampleRefuted) { // an older cluster cannot record that, but the directory should
+			v.Sample = &f.SampleView
+		}
+	}
 	return v, cmp.Or(err, s.report.Confirm(id, func(f referee.Finding) bool { return f.Roots == referee.Roots(v) }))
 }
 
@@ -157,8 +164,8 @@ func refuseErrata(j protocol.JobView, report referee.Report, warn func(format st
 	case j.Sample == nil:
 		warn("The fetched files of job %s are NOT certified, because its errata are not applied to them. sheaf job table applies the errata.", j.Job)
 	default:
-		return fmt.Errorf("the fetched files of job %s are %w: a sample found wrong results, which were already final. "+
-			"The corrections are in the errata directory, and sheaf job table applies them", j.Job, publisher.ErrWrongResults)
+		return fmt.Errorf("without their errata, the fetched files of job %s are %w: a sample found wrong results, which were already final. "+
+			"The corrections are in the errata directory, by level and task, with any reduction's result at the highest level. sheaf job table applies those of level 0", j.Job, publisher.ErrWrongResults)
 	}
 	return nil
 }

@@ -129,7 +129,7 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 	f := newFinding(v.Job, j.spec)
 	if !publisher.Done.Is(v.State) {
 		f.Why = "it did not finish"
-		if Refuted(v) {
+		if v.Refuted() {
 			x := j.state(uint8(len(v.Levels) - 1))
 			f.State, f.Mismatches, f.Why = protocol.SampleRefuted, x.Wrong, cmp.Or(x.Why, "The job was stopped, because its wrong results could not be replaced")
 		}
@@ -176,15 +176,15 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 		}
 	}
 	// A luckier sample cannot undo a refutation. That takes errata, and a reduction that has taken them in.
-	if f.State == protocol.SampleCertified && (!Refuted(v) || v.Errata > 0 && f.Unchecked == 0) {
+	if f.State == protocol.SampleCertified && (!v.Refuted() || v.Errata > 0 && f.Unchecked == 0) {
 		for _, end := range news {
 			_, _ = j.account.Call(ctx, protocol.PurposeEndSample, end) // the next command tries again
 		}
-		if Refuted(v) { // only the cluster knows whether every wrong result has its erratum
+		if v.Refuted() { // only the cluster knows whether every wrong result has its erratum
 			v, err = r.jobView(ctx, v.Job)
 		}
 	}
-	if Refuted(v) && len(f.Mismatches) == 0 {
+	if v.Refuted() && len(f.Mismatches) == 0 {
 		f.SampleView, f.Why = *told, "A referee found wrong results. Run this command on that machine with --sample N, or submit the job again"
 	} else if f.State == protocol.SampleUncertified && f.Why != errUnstable.Error() {
 		f.Why += ". To try again, here or on another machine, run sheaf job fetch with --sample N"
@@ -201,15 +201,10 @@ func (j *job) foundSoFar(v protocol.JobView) Finding {
 		}
 	}
 	f.Why = "another command on this machine is still sampling it. To wait for that, add --sample N"
-	if len(f.Mismatches) > 0 || Refuted(v) {
+	if len(f.Mismatches) > 0 || v.Refuted() {
 		f.State, f.Why = protocol.SampleRefuted, "Try again when the other command that is sampling it has ended"
 	}
 	return f
-}
-
-// Refuted reports whether the cluster knows of wrong results that have not been corrected.
-func Refuted(v protocol.JobView) bool {
-	return v.Sample != nil && v.Sample.State == protocol.SampleRefuted
 }
 
 // Roots returns the roots of a job's first and last levels.
@@ -307,9 +302,9 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder)
 			break
 		}
 	}
-	if m.Errata != nil || v.HasWrongResults() { // a lucky sample cannot undo that
+	if m.Errata != nil || m.Refuted || v.HasWrongResults() { // a lucky sample cannot undo that
 		f.State, f.Sample, f.WrongAtMost = protocol.SampleRefuted, 0, f.Tasks
-		f.Why = "The cluster knows that some results under its root are wrong. sheaf job table applies any corrections"
+		f.Why = "The cluster knows that some results under its root are wrong. sheaf job show says whether there are corrections"
 	} else if f.State == protocol.SampleUncertified {
 		f.Why += ". Run this command on a machine that can compute the tasks, with --server URL or --from JOBFILE for their files"
 	}

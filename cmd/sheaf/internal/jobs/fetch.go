@@ -78,7 +78,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	if publisher.CodeOf(err) == publisher.CodeUnavailable || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w; run the same command again to continue", err)
 	} else if f != nil && err != nil && c.Out != "" {
-		return fmt.Errorf("%w. The results are in %s", err, c.Out)
+		return fmt.Errorf("%w. Any results are in %s", err, c.Out)
 	} else if err != nil {
 		return err
 	}

@@ -14,6 +14,9 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
+// refutedText warns the reader of a directory; see publisher.Manifest.Refuted.
+const refutedText = "These results are NOT certified: a sample had found wrong ones when they were fetched. Fetch them again for any corrections."
+
 // sampleFlag controls the sample that certifies the user's own results.
 type sampleFlag struct {
 	Sample sampleSize `help:"How many tasks to recompute on this machine to certify your job's results, or off. Default: 3 %, from 20 to 3,300, within a time budget." env:"SHEAF_SAMPLE" placeholder:"N"`

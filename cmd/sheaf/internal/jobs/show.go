@@ -120,6 +120,9 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 		if text := wrongText(j); text != "" {
 			a.Say("%s", terminal.Fold("  wrong        ", text))
 		}
+		if p.Excluded > 0 {
+			a.Say("  excluded     %s, whose results differed from a referee's", terminal.Plural(p.Excluded, "account"))
+		}
 		if p.Disputed > 0 {
 			a.Say("  disputed     %s, for your referee to decide", terminal.Plural(p.Disputed, "task"))
 		}

@@ -57,6 +57,9 @@ func (c *tableCommand) ofFolder(p *tablePrinter) error {
 	if err != nil {
 		return err
 	}
+	if m.Refuted {
+		p.a.Warn(refutedText)
+	}
 	if first := m.Spec.Continues; !first.IsZero() {
 		p.a.Warn("This directory has only a part of a sweep. See all rows with: sheaf job table %s --server URL", first)
 	}
@@ -73,6 +76,9 @@ func (p *tablePrinter) finishFolder(f *publisher.ChainFolder, told bool) error {
 	t, rounds, err := f.Table(p.Reader)
 	if err != nil {
 		return err
+	}
+	if f.Refuted() {
+		p.a.Warn(refutedText)
 	}
 	p.rounds, p.told = rounds, rounds && told
 	if !p.told {

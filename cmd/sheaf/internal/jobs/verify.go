@@ -52,7 +52,8 @@ type verifyResult struct {
 
 	Samples referee.Report `json:"samples,omitempty"` // with --sample or --bound, one for each job
 
-	Errata uint64 `json:"errata,omitempty"`
+	Errata  uint64 `json:"errata,omitempty"`
+	Refuted bool   `json:"refuted,omitempty"`
 
 	local bool // the results were computed without a cluster
 }
@@ -117,7 +118,8 @@ func (c *VerifyCommand) Run(a *app) error {
 		OK: err == nil, Released: report.Released, Failed: report.Failed, Errors: report.Errors,
 		Empty: report.Empty, Files: report.Files, Reduced: report.Reduced, Unreduced: report.Unreduced, Bytes: report.Bytes,
 		Checked: report.Checked, Lots: report.Lots, Waiting: report.Waiting, Problems: report.Problems, More: report.More,
-		Provisional: report.Provisional, TakenOver: report.TakenOver, TrustedSites: report.TrustedSites, Sites: report.Sites, Errata: report.Errata,
+		Provisional: report.Provisional, TakenOver: report.TakenOver, TrustedSites: report.TrustedSites, Sites: report.Sites,
+		Errata: report.Errata, Refuted: report.Refuted,
 	}
 	var cluster task.ClusterID
 	if m := report.Manifest; m != nil {
@@ -155,6 +157,8 @@ func (c *VerifyCommand) conclude(a *app, r verifyResult) error {
 		}
 	case !r.OK:
 		return terminal.Told(terminal.ExitInvalid)
+	case r.Refuted:
+		a.Say(refutedText)
 	case r.Errata > 0:
 		a.Say("The files are intact, but %s turned out to be wrong. The corrections are in the errata directory.", terminal.Plural(r.Errata, "result"))
 	case !r.local && r.Released > 0:
