@@ -69,7 +69,7 @@ type ChainView struct {
 	Stop      *StopView  `json:"stop,omitempty"`   // set if the chain has stopped
 
 	Certified int `json:"certified,omitempty"` // jobs that a sample has certified; not in lists
-	Refuted   int `json:"refuted,omitempty"`   // jobs in which a sample found wrong results that were not replaced; not in lists
+	Refuted   int `json:"refuted,omitempty"`   // jobs whose sample has the state refuted; not in lists
 }
 
 // StopView tells programs why a chain has stopped.

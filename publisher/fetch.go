@@ -121,7 +121,7 @@ func newFetcher(ctx context.Context, source Source, job task.JobID, o FetchOptio
 		State: cleanText(f.view.State), Outputs: OutputsAll, SpecDigest: task.Sum(f.specRaw), Spec: newSpecText(f.spec),
 	}
 	if f.view.Refuted() {
-		f.manifest.Format, f.manifest.Refuted = refutedFormat, true
+		f.manifest.refute()
 	}
 	if o.OnlyReduced {
 		f.manifest.Outputs = OutputsReduced

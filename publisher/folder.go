@@ -82,6 +82,9 @@ func (f *fetcher) inspect(d *folder) error {
 	err = d.holdsOnly(func(name string) bool {
 		return ownName.MatchString(name) && (name != TableName || m.Spec.Collect == task.CollectTable)
 	})
+	if m.Refuted && f.view.Sample == nil { // the cluster keeps no samples for older jobs, so only the folder knows
+		f.manifest.refute()
+	}
 	return cmp.Or(err, f.mayWrite(m))
 }
 

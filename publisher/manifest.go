@@ -55,7 +55,7 @@ type Manifest struct {
 	// Sites counts the results in the directory that were confirmed within a trusted site.
 	Sites []protocol.SiteResults `json:"confirmed_within,omitempty"`
 
-	// Refuted is set if a sample had found wrong results that were not corrected when the job was fetched.
+	// Refuted is set if, when the job was fetched, a referee had stopped it or found wrong results that were not corrected.
 	Refuted bool `json:"refuted,omitempty"`
 
 	// Checksum is the SHA-256 of the manifest with 64 zeros in its place.
@@ -79,6 +79,8 @@ type ManifestEvidence struct {
 	Root   task.Digest `json:"root,omitzero"`     // over the digests of its sheaves; missing where there is none yet
 	LogKey string      `json:"log_key,omitempty"` // of the public log that has the keys of lots; missing where none was needed
 }
+
+func (m *Manifest) refute() { m.Format, m.Refuted = refutedFormat, true }
 
 // Complete reports whether every task of every level has its result.
 func (m *Manifest) Complete() bool {

@@ -71,8 +71,8 @@ func (c *Client) certify(ctx context.Context, jobs ...protocol.JobView) (referee
 	for _, j := range jobs {
 		if skipped(j) && j.HasWrongResults() {
 			c.logf("Job %s has results that are known to be wrong, and not all may be corrected here. See: sheaf job show %[1]s", j.Job)
-		} else if c.referee() != nil && !c.Owns(j) && j.Sample.Is(protocol.SampleUncertified) {
-			c.logf("Job %s is %s.", j.Job, j.Sample)
+		} else if c.referee() != nil && !c.Owns(j) && lacksCertificate(j) {
+			c.logf("Job %s is %s.", j.Job, protocol.SampleView{State: protocol.SampleUncertified})
 		}
 	}
 	jobs = slices.DeleteFunc(jobs, skipped)
@@ -92,6 +92,11 @@ func (c *Client) certify(ctx context.Context, jobs ...protocol.JobView) (referee
 		}
 	}
 	return last.report, last.report.Err()
+}
+
+// lacksCertificate reports whether some of a job's or a chain's results have become final without a sample.
+func lacksCertificate(j protocol.JobView) bool {
+	return j.Sample.Is(protocol.SampleUncertified) || j.Chain != nil && j.Chain.Certified < j.Chain.Rounds
 }
 
 // checked is the latest report, and the outcomes that it is about.
@@ -143,7 +148,7 @@ type sampledSource struct {
 func (s sampledSource) Job(ctx context.Context, id task.JobID) (protocol.JobView, error) {
 	v, err := s.ownSource.Job(ctx, id)
 	for _, f := range s.report {
-		if f.Job == id && f.Is(protocol.SampleRefuted) { // an older cluster cannot record that, but the directory should
+		if f.Job == id && len(f.Mismatches) > 0 { // an older cluster cannot record that, but the directory should
 			v.Sample = &f.SampleView
 		}
 	}

@@ -42,6 +42,9 @@ func (c *Client) Watch(ctx context.Context, id task.JobID, progress func(publish
 	if report != nil { // the sample may have certified, corrected or refuted the job
 		if j, err := c.Job(ctx, id); err == nil {
 			status.View.Sample, status.View.Errata = j.Sample, j.Errata
+			if chain := status.View.Chain; chain != nil && j.Chain != nil {
+				chain.Certified, chain.Refuted = j.Chain.Certified, j.Chain.Refuted
+			}
 		}
 	}
 	if err != nil {

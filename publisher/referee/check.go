@@ -186,7 +186,9 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 	}
 	if v.Refuted() && len(f.Mismatches) == 0 {
 		f.SampleView, f.Why = *told, "A referee found wrong results. Run this command on that machine with --sample N, or submit the job again"
-	} else if f.State == protocol.SampleUncertified && f.Why != errUnstable.Error() {
+	} else if f.Why == errUnstable.Error() {
+		f.Why += ". Find the cause with sheaf app check, and submit the job again"
+	} else if f.State == protocol.SampleUncertified {
 		f.Why += ". To try again, here or on another machine, run sheaf job fetch with --sample N"
 	}
 	return f, err
@@ -304,7 +306,7 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder)
 	}
 	if m.Errata != nil || m.Refuted || v.HasWrongResults() { // a lucky sample cannot undo that
 		f.State, f.Sample, f.WrongAtMost = protocol.SampleRefuted, 0, f.Tasks
-		f.Why = "The cluster knows that some results under its root are wrong. sheaf job show says whether there are corrections"
+		f.Why = "Some results under its root are known to be wrong. sheaf job show lists any corrections"
 	} else if f.State == protocol.SampleUncertified {
 		f.Why += ". Run this command on a machine that can compute the tasks, with --server URL or --from JOBFILE for their files"
 	}

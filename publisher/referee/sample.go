@@ -24,7 +24,7 @@ import (
 var (
 	errOutOfTime  = errors.New("the time for the default sample ran out")
 	errOtherClass = errors.New("a result differs on this machine, but it came from another kind of CPU, which may be the cause")
-	errUnstable   = errors.New("its program is not deterministic: repeated runs on this machine gave different results. Find the cause with sheaf app check, and submit the job again")
+	errUnstable   = errors.New("its program is not deterministic: repeated runs on this machine gave different results")
 	errTooSlow    = errors.New("a task exceeds its limits on this machine")
 )
 

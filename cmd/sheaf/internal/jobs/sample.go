@@ -15,7 +15,7 @@ import (
 )
 
 // refutedText warns the reader of a directory; see publisher.Manifest.Refuted.
-const refutedText = "These results are NOT certified: a sample had found wrong ones when they were fetched. Fetch them again for any corrections."
+const refutedText = "These results are NOT certified: a referee had found wrong results, or stopped the job, before they were fetched. sheaf job show lists any corrections."
 
 // sampleFlag controls the sample that certifies the user's own results.
 type sampleFlag struct {

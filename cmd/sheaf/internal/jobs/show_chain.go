@@ -19,7 +19,7 @@ func showChain(a *app, j protocol.JobView) {
 	if c.Reused > 0 {
 		a.Say("  reused       %s from earlier chains", terminal.Plural(c.Reused, "job"))
 	}
-	a.Say("  sample       %s certified, %d refuted by wrong results", terminal.Plural(c.Certified, "job"), c.Refuted)
+	a.Say("  sample       %s certified, %d refuted by a referee", terminal.Plural(c.Certified, "job"), c.Refuted)
 	showEnd(a, j)
 	showMarked(a, c)
 }
