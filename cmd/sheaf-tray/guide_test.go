@@ -16,7 +16,8 @@ func TestScriptsCoverTheGuide(t *testing.T) {
 		}
 		return string(b)
 	}
-	guide, scripts := read("../../docs/use/volunteering.md"), read("testdata/guide.txt")+read("testdata/tray.txt")
+	guide := read("../../docs/use/volunteering.md") + read("../../docs/use/client.md") + read("../../docs/reference/client.md")
+	scripts := read("testdata/guide.txt") + read("testdata/tray.txt")
 	_, table, _ := strings.Cut(guide, "| command | what it does |")
 	table, _, _ = strings.Cut(table, "\n\n")
 	firstColumn := strings.Join(regexp.MustCompile(`(?m)^\|[^|]*`).FindAllString(table, -1), "")
