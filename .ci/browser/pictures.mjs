@@ -1,9 +1,9 @@
-// Makes the README's pictures from the running product: a plot, the website and a computing tab.
+// Makes the manual's pictures from the running product: a plot, the website, a computing tab and the client's page.
 //
 //     SHEAF_PYTHON=python.wasm node pictures.mjs SHEAF DIRECTORY
 import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { Lab, root, tally, until } from "./tab-lab.mjs";
+import { Lab, freePort, root, tally, until } from "./tab-lab.mjs";
 
 const [sheaf, out] = process.argv.slice(2).map((path) => resolve(path));
 const lab = new Lab(sheaf);
@@ -12,10 +12,10 @@ try {
   await lab.run("job", "run", join(root, "examples/epidemic"), "--plot", `x=beta,y=final,by=gamma,out=${join(out, "plot.svg")}`);
 
   await lab.coordinators();
-  lab.client("volunteer", "--allow", "all");
+  const volunteer = lab.client("volunteer", "--allow", "all", "--page", `127.0.0.1:${await freePort()}`);
   await lab.submit({
     name: "primes", program: join(root, "examples/primes/count.wasm"), args: ["{from}", "{to}"],
-    split: { range: { from: 0, to: 1e9, step: 5e6 } }, limits: { memory: "64MiB" }, check: { replicate: 2 },
+    split: { range: { from: 0, to: 2e9, step: 5e6 } }, limits: { memory: "64MiB" }, check: { replicate: 2 },
   });
   const profile = await lab.profile({ viewport: { width: 960, height: 640 } });
   const tab = await lab.open(profile);
@@ -23,6 +23,14 @@ try {
   await until("results from the tab", async () => await tab.number("delivered") >= 40, 600);
   await tab.screenshot({ path: join(out, "tab.png") });
   await (await lab.open(profile, "/")).screenshot({ path: join(out, "site.png") });
+
+  const client = await lab.open(profile, (await lab.run("client", "open", ...volunteer.at)).page);
+  const limits = client.getByRole("link", { name: "Limits", exact: true });
+  await limits.waitFor();
+  await client.screenshot({ path: join(out, "client.png") });
+  await limits.click();
+  await client.waitForURL("**/limits");
+  await client.screenshot({ path: join(out, "client-limits.png") });
 } finally {
   await lab.end();
 }
