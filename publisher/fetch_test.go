@@ -72,6 +72,7 @@ func TestAFolderStaysRefutedUntilTheClusterSaysOtherwise(t *testing.T) {
 		{nil, false, 1},
 		{&protocol.SampleView{State: protocol.SampleRefuted}, true, 2},
 		{nil, true, 2},
+		{&protocol.SampleView{State: protocol.SampleUncertified}, true, 2},
 		{&protocol.SampleView{State: protocol.SampleCertified}, false, 1},
 	} {
 		j.view = func(v *protocol.JobView) { v.Sample = step.sample }

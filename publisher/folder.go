@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/lazyregexp"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -82,7 +83,7 @@ func (f *fetcher) inspect(d *folder) error {
 	err = d.holdsOnly(func(name string) bool {
 		return ownName.MatchString(name) && (name != TableName || m.Spec.Collect == task.CollectTable)
 	})
-	if m.Refuted && f.view.Sample == nil { // the cluster keeps no samples for older jobs, so only the folder knows
+	if m.Refuted && !f.view.Sample.Is(protocol.SampleCertified) { // the cluster may not have recorded the mismatch
 		f.manifest.refute()
 	}
 	return cmp.Or(err, f.mayWrite(m))

@@ -220,12 +220,13 @@ func (f *ChainFolder) Table(r table.Reader) (t table.Table, rounds bool, err err
 	return r.Rounds(all), true, err
 }
 
-// Refuted reports whether Manifest.Refuted is set for one of the chain's readable jobs.
+// Refuted reports whether one of the chain's readable jobs is known to have wrong results. That includes a job with
+// errata, since those do not reach the jobs that have already read its results.
 func (f *ChainFolder) Refuted() bool {
 	for i, s := range f.Manifest.Steps {
 		for k := range s.Rounds {
 			b, _ := fsutil.ReadSmall(context.Background(), filepath.Join(f.JobDir(i, uint32(k+1)), manifestName), maxManifest)
-			if m, _, err := decodeManifest(b); err == nil && m.Refuted {
+			if m, _, err := decodeManifest(b); err == nil && (m.Refuted || m.Errata != nil) {
 				return true
 			}
 		}

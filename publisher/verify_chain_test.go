@@ -104,3 +104,20 @@ func TestALaterFetchCorrectsTheLastResult(t *testing.T) {
 		t.Errorf("got %q and %q, want the right result, and the notes as they were", files["result/stdout"], files["result/notes.txt"])
 	}
 }
+
+func TestErrataRefuteAChainsFolder(t *testing.T) {
+	c, dir := newFakeChain(t), t.TempDir()
+	for _, corrected := range []bool{false, true} {
+		if corrected {
+			c.rounds[0].correct(t, 1, 0, 1)
+		}
+		c.fetch(t, dir)
+		f, err := publisher.ReadChainFolder(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if f.Refuted() != corrected {
+			t.Errorf("refuted is %v, want %v", f.Refuted(), corrected)
+		}
+	}
+}

@@ -186,12 +186,19 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 	}
 	if v.Refuted() && len(f.Mismatches) == 0 {
 		f.SampleView, f.Why = *told, "A referee found wrong results. Run this command on that machine with --sample N, or submit the job again"
-	} else if f.Why == errUnstable.Error() {
-		f.Why += ". Find the cause with sheaf app check, and submit the job again"
-	} else if f.State == protocol.SampleUncertified {
-		f.Why += ". To try again, here or on another machine, run sheaf job fetch with --sample N"
+	} else {
+		f.addRemedy("To try again, here or on another machine, run sheaf job fetch with --sample N")
 	}
 	return f, err
+}
+
+// addRemedy says what to do about a job that is not certified. Retrying is useless if its program is not deterministic.
+func (f *Finding) addRemedy(retry string) {
+	if f.Why == errUnstable.Error() {
+		f.Why += ". Find the cause with sheaf app check, and submit the job again"
+	} else if f.State == protocol.SampleUncertified {
+		f.Why += ". " + retry
+	}
 }
 
 // foundSoFar returns the finding for a busy job. It certifies nothing, but includes any wrong results that are known.
@@ -307,8 +314,8 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder)
 	if m.Errata != nil || m.Refuted || v.HasWrongResults() { // a lucky sample cannot undo that
 		f.State, f.Sample, f.WrongAtMost = protocol.SampleRefuted, 0, f.Tasks
 		f.Why = "Some results under its root are known to be wrong. sheaf job show lists any corrections"
-	} else if f.State == protocol.SampleUncertified {
-		f.Why += ". Run this command on a machine that can compute the tasks, with --server URL or --from JOBFILE for their files"
+	} else {
+		f.addRemedy("Run this command on a machine that can compute the tasks, with --server URL or --from JOBFILE for their files")
 	}
 	return f, nil
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // refutedText warns the reader of a directory; see publisher.Manifest.Refuted.
-const refutedText = "These results are NOT certified: a referee had found wrong results, or stopped the job, before they were fetched. sheaf job show lists any corrections."
+const refutedText = "These results are NOT certified: wrong results had been found, or a referee had stopped the job, before they were fetched. sheaf job show lists any corrections."
 
 // sampleFlag controls the sample that certifies the user's own results.
 type sampleFlag struct {
