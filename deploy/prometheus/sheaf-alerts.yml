@@ -49,7 +49,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: The certificate of coordinator {{ $labels.instance }} ends soon, or has ended.
-          action: Renew it; its log says where it is. Once it has ended, no client gets in there.
+          action: Renew it; its log says where it is. Once it expires, browsers, BOINC clients and newcomers without the fingerprint cannot connect.
           page: *nodes
       - alert: SheafManyElections
         expr: max(increase(sheaf_term[1h])) > 3
