@@ -91,6 +91,10 @@ func flagValue(command []string, name string) string {
 	return ""
 }
 
+// ownOutput matches a test's output up to its result. Whatever follows comes from other goroutines, and may be the only
+// sign of why the process died.
+var ownOutput = regexp.MustCompile(`(?s:^.*)--- (PASS|SKIP): .*\n`)
+
 // follow prints what go test would print without -json, and returns the tests that passed.
 func follow(events io.Reader, allowed *regexp.Regexp, out io.Writer) (passed []test, problems error) {
 	output := map[test][]byte{}
@@ -111,11 +115,13 @@ func follow(events io.Reader, allowed *regexp.Regexp, out io.Writer) (passed []t
 			output[e.test] = append(output[e.test], e.Output...)
 		case e.Action == "pass":
 			passed = append(passed, e.test)
+			fmt.Fprintf(out, "%s", ownOutput.ReplaceAll(output[e.test], nil))
 			delete(output, e.test)
 		case e.Action == "skip":
 			if !allowed.Match(output[e.test]) {
 				problems = errors.Join(problems, fmt.Errorf("%s %s could not run:\n%s", e.Package, e.Test, output[e.test]))
 			}
+			fmt.Fprintf(out, "%s", ownOutput.ReplaceAll(output[e.test], nil))
 			delete(output, e.test)
 		}
 	}

@@ -27,3 +27,15 @@ func TestWhatFailsARun(t *testing.T) {
 		}
 	}
 }
+
+// go test attributes the last words of a dying process, such as a race report, to the test that ended last.
+func TestOutputAfterAPassedTestIsShown(t *testing.T) {
+	events := `{"Action":"output","Package":"p","Test":"TestA","Output":"a log line\n"}
+		{"Action":"output","Package":"p","Test":"TestA","Output":"--- PASS: TestA (0.00s)\n"}
+		{"Action":"output","Package":"p","Test":"TestA","Output":"WARNING: DATA RACE\n"}
+		{"Action":"pass","Package":"p","Test":"TestA"}`
+	var out strings.Builder
+	if _, err := follow(strings.NewReader(events), nil, &out); err != nil || out.String() != "WARNING: DATA RACE\n" {
+		t.Errorf("printed %q, and returned %v", &out, err)
+	}
+}
