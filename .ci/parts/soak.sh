@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 # Every load at once, while coordinators fail.
 
-check short upgraded "$OPERATOR $AGENT $HARNESS" go:internal/lab/soak
+# Its faults and deadlines follow the wall clock, so other checks must not starve the cluster.
+check short upgraded --alone "$OPERATOR $AGENT $HARNESS" go:internal/lab/soak
 upgraded() {
   last=$(releases | tail -n 1)
   need_sheaf
