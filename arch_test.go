@@ -17,7 +17,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/wine"
+	"github.com/sheafgrid/sheaf/lab/wine"
 )
 
 const module = "github.com/sheafgrid/sheaf"
@@ -25,32 +25,32 @@ const module = "github.com/sheafgrid/sheaf"
 // below says which of the front door's folders a folder may import. What is not
 // here is imported by nobody. Within a folder the compiler forbids circles.
 var below = map[string][]string{
-	"internal":     {"task", "protocol"},
-	"task":         {"internal"},
-	"validation":   {"task"},
-	"protocol":     {"task", "internal"},
-	"storage":      {"task", "protocol", "internal"},
-	"publisher":    {"task", "protocol", "validation", "internal"},
-	"client":       {"task", "protocol", "validation", "internal"},
-	"coordinator":  {"task", "protocol", "validation", "storage", "publisher", "internal"},
-	"internal/lab": {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal"},
-	"cmd":          {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal", "internal/lab", "."},
-	"deploy":       {"task", "protocol", "client", "internal"},
-	"examples":     {"publisher"},
+	"internal":    {"task", "protocol"},
+	"task":        {"internal"},
+	"validation":  {"task"},
+	"protocol":    {"task", "internal"},
+	"storage":     {"task", "protocol", "internal"},
+	"publisher":   {"task", "protocol", "validation", "internal"},
+	"client":      {"task", "protocol", "validation", "internal"},
+	"coordinator": {"task", "protocol", "validation", "storage", "publisher", "internal"},
+	"lab":         {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal"},
+	"cmd":         {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal", "lab", "."},
+	"deploy":      {"task", "protocol", "client", "internal"},
+	"examples":    {"publisher"},
 }
 
 // folder is the one that a package belongs to. The laboratory stands apart:
 // nothing of the product needs it.
 func folder(pkg string) string {
-	if strings.HasPrefix(pkg, "internal/lab") || pkg == "internal/gpu/gputest" {
-		return "internal/lab"
+	if strings.HasPrefix(pkg, "lab") || pkg == "lab/gputest" {
+		return "lab"
 	}
 	top, _, _ := strings.Cut(pkg, "/")
 	return top
 }
 
 // pure packages do no I/O, read no clock and draw no random number.
-var pure = []string{"task", "task/charter", "validation", "internal/wasm", "internal/native", "task/sheaves", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/pinned", "coordinator/voters", "client/plan", "publisher/params", "publisher/table", "publisher/plot", "internal/lab/script", "internal/lab/volunteers", "internal/carbon", "coordinator/ledgerlog/audit"}
+var pure = []string{"task", "task/charter", "validation", "internal/wasm", "internal/sandbox/native", "task/sheaves", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/pinned", "coordinator/voters", "client/plan", "publisher/params", "publisher/table", "addons/tables/plot", "lab/script", "lab/volunteers", "internal/carbon", "addons/commons/audit"}
 
 // banned imports of pure packages, with the reason.
 var bannedInPure = map[string]string{
@@ -61,27 +61,27 @@ var bannedInPure = map[string]string{
 
 // confined imports belong to a few packages; tests may use them anywhere.
 var confined = map[string][]string{
-	"github.com/hashicorp/raft":         {"coordinator/consensus", "internal/lab/coordinatortest"},
+	"github.com/hashicorp/raft":         {"coordinator/consensus", "lab/coordinatortest"},
 	"github.com/hashicorp/raft-wal":     {"coordinator/consensus"},
-	"github.com/minio/minio-go/v7":      {"storage/s3"},
+	"github.com/minio/minio-go/v7":      {"addons/s3"},
 	"go.etcd.io/bbolt":                  {"coordinator/consensus", "client/journal"},
 	"github.com/tetratelabs/wazero":     {"internal/sandbox"},
 	"github.com/bytecodealliance":       {"internal/sandbox"},
-	"github.com/ebitengine/purego":      {"internal/gpu/library"},
-	module + "/internal/gpu/library":    {"internal/gpu/vulkan", "internal/gpu/cuda"}, // it links a program dynamically
-	module + "/internal/gpu/vulkan":     {"cmd/sheaf-gpu"},
-	module + "/internal/gpu/cuda":       {"cmd/sheaf-gpu"},
+	"github.com/ebitengine/purego":      {"addons/gpu/library"},
+	module + "/addons/gpu/library":      {"addons/gpu/vulkan", "addons/gpu/cuda"}, // it links a program dynamically
+	module + "/addons/gpu/vulkan":       {"cmd/sheaf-gpu"},
+	module + "/addons/gpu/cuda":         {"cmd/sheaf-gpu"},
 	"github.com/oasisprotocol":          {"internal/signatures"},
-	"golang.org/x/tools":                {"internal/lab/lockcheck", "internal/lab/ownercheck"},
-	"golang.org/x/mod":                  {"coordinator/ledgerlog", "internal/publiclog"},
-	"github.com/godbus/dbus/v5":         {"client/machine", "internal/lab/desk"},
-	"github.com/anishathalye/porcupine": {"internal/lab/histories"},
-	"github.com/Microsoft/go-winio":     {"client/control"},
+	"golang.org/x/tools":                {"lab/lockcheck", "lab/ownercheck"},
+	"golang.org/x/mod":                  {"coordinator/ledgerlog", "internal/integrity/publiclog"},
+	"github.com/godbus/dbus/v5":         {"addons/desktop/machine", "lab/desk"},
+	"github.com/anishathalye/porcupine": {"lab/histories"},
+	"github.com/Microsoft/go-winio":     {"addons/desktop/control"},
 	"fyne.io/systray":                   {"cmd/sheaf-tray"},
 	"github.com/google/jsonschema-go":   {}, // tests alone
-	"mvdan.cc/sh/v3":                    {"publisher/slurm", "publisher/environment/layers"},
-	"aead.dev/minisign":                 {"client/update", "deploy/release", "internal/download"},
-	"net/http":                          {"internal/lab/s3test", "client/control", "client/page", "client/update", "client/power", "internal/carbon/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "coordinator/site", "coordinator/uploads", "coordinator/members", "internal/lab/coordinatortest", "internal/lab/bench", "internal/lab/sybil", "internal/lab/processes", "internal/remote", "internal/remote/http", "internal/tab", "internal/lab/tabtest", "storage/mirror", "storage/parts", "storage/s3", "internal/gate", "coordinator/boinc", "cmd/sheaf/internal/operator", "internal/publiclog", "publisher/environment/tools"},
+	"mvdan.cc/sh/v3":                    {"addons/slurm", "addons/environments/layers"},
+	"aead.dev/minisign":                 {"addons/desktop/update", "deploy/release", "addons/site/download"},
+	"net/http":                          {"lab/s3test", "addons/desktop/control", "addons/desktop/page", "addons/desktop/update", "addons/commons/power", "addons/commons/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "addons/site", "coordinator/uploads", "coordinator/members", "lab/coordinatortest", "lab/bench", "lab/sybil", "lab/processes", "internal/remote", "internal/remote/http", "addons/site/tab", "lab/tabtest", "addons/mirror", "storage/parts", "addons/s3", "coordinator/gate", "addons/boinc/gateway", "cmd/sheaf/internal/operator", "internal/integrity/publiclog", "addons/environments/tools"},
 }
 
 var listImports = sync.OnceValues(func() ([]byte, error) {

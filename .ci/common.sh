@@ -35,7 +35,7 @@ need_sheaf() { once sheaf go build -o "$BUILT" ./cmd/sheaf; }
 # strictly go test ARGUMENT...: also fails if a pattern after -run or -skip matches nothing, or if a test is skipped for a
 # reason that is not in .ci/skips.txt.
 strictly() {
-  once stricttest env -u GOOS -u GOARCH -u CC CGO_ENABLED=0 GOFLAGS="$SHARED_FLAGS" go build -o "$BUILT" ./internal/lab/stricttest
+  once stricttest env -u GOOS -u GOARCH -u CC CGO_ENABLED=0 GOFLAGS="$SHARED_FLAGS" go build -o "$BUILT" ./lab/stricttest
   "$BUILT/stricttest" "${SKIPS:-.ci/skips.txt}" "$@"
 }
 
@@ -56,7 +56,7 @@ scripts() { printf '^TestScripts$/^%s$\n' "$@" | paste -sd '|'; }
 # marked CALL PATH...: a pattern for the tests whose first line is that call.
 marked() { git grep --untracked -h -B1 "$1\$" -- "${@:2}" | sed -n 's/^func \(Test[A-Za-z0-9]*\).*/^\1$/p' | paste -sd '|'; }
 
-# for_browser COMMAND...: uses the flags of internal/tab/build.sh, so that Go compiles for browsers only once.
+# for_browser COMMAND...: uses the flags of addons/site/tab/build.sh, so that Go compiles for browsers only once.
 for_browser() { GOOS=js GOARCH=wasm GOFLAGS="-trimpath -buildvcs=false $TOOLEXEC" "$@"; }
 
 # files PATHSPEC...: also lists files that are not committed yet, as the runner does.

@@ -6,17 +6,17 @@ PROGRAM=go:cmd/sheaf
 
 NODE='go:coordinator cmd/sheaf/internal/operator/coordinator.go'
 OPERATOR="$NODE go:cmd/sheaf/internal/operator"
-AGENT='go:client/steer go:client/batch cmd/sheaf/internal/volunteer/run*.go'
-DESKTOP=go:cmd/sheaf/internal/volunteer
-SANDBOX='test:internal/sandbox internal/lab/wasmtest task/matmul'
-LIBRARY='go:publisher/cluster go:cmd/sheaf/internal/programs'
+AGENT='go:addons/desktop/steer go:addons/batch addons/desktop/run*.go'
+DESKTOP=go:addons/desktop
+SANDBOX='test:internal/sandbox lab/wasmtest task/matmul'
+LIBRARY='go:publisher/cluster go:addons/porting'
 JOBS=go:cmd/sheaf/internal/jobs
 RUNTIME='go:.'
 PYTHON="$RUNTIME $LIBRARY publisher/python pyproject.toml"
 
 # What drives real processes, without the product that it imports.
 HARNESS=':(glob)cmd/sheaf/*.go cmd/sheaf/testdata/add.wasm internal/sandbox/testdata/*.wasm go:examples'
-HARNESS+=' internal/lab/processes internal/lab/bench internal/lab/loadgen internal/lab/liar internal/lab/freeport'
+HARNESS+=' lab/processes lab/bench lab/loadgen lab/liar lab/freeport'
 
 # script_files NAME...: the inputs for these scripts of cmd/sheaf.
 script_files() { printf '%s ' "$HARNESS" && printf 'cmd/sheaf/testdata/script/%s.txt ' "$@"; }

@@ -6,8 +6,8 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/internal/gpu"
 )
 
 // CardStatus is what the graphics card does, and why.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
+	"github.com/sheafgrid/sheaf/lab/gputest"
 )
 
 // Coordinators hear of a card only while tasks may use it.

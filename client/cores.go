@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/platform/usage"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
-	"github.com/sheafgrid/sheaf/internal/usage"
 )
 
 // Cores are those of one machine, for several agents: each works for a cluster of its own, and they share the cores by

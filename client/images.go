@@ -10,7 +10,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/pace"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/platform/usage"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
-	"github.com/sheafgrid/sheaf/internal/usage"
 )
 
 // TestTasksMakeRoom: of the tasks on a machine with four processors, as many go on as others leave

@@ -14,8 +14,8 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/internal/lab/liar"
 	"github.com/sheafgrid/sheaf/internal/wire"
+	"github.com/sheafgrid/sheaf/lab/liar"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -11,28 +11,28 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+	"github.com/sheafgrid/sheaf/addons/commons/loans"
+	"github.com/sheafgrid/sheaf/addons/site"
+	"github.com/sheafgrid/sheaf/addons/site/download"
 	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
-	"github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/coordinator/collect"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/coordinator/forward"
+	"github.com/sheafgrid/sheaf/coordinator/gate"
 	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
-	"github.com/sheafgrid/sheaf/coordinator/loans"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
-	"github.com/sheafgrid/sheaf/coordinator/site"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/sweep"
 	"github.com/sheafgrid/sheaf/coordinator/uplink"
 	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/coordinator/views"
-	"github.com/sheafgrid/sheaf/internal/download"
-	"github.com/sheafgrid/sheaf/internal/gate"
-	"github.com/sheafgrid/sheaf/internal/halt"
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/platform/halt"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -52,7 +52,7 @@ type Parts struct {
 	Bucket   *Bucket                                // the parts of these stores that all nodes share, and from which unused blobs are deleted; nil: there are none
 	Now      func() int64                           // monotonic milliseconds; nil: the process's own
 	Grids    func() []dispatch.Grid                 // how clean power is where hosts are; nil: nobody knows
-	BOINC    *boinc.Config                          // from --boinc; nil: BOINC clients are served once the cluster has an application
+	BOINC    *gateway.Config                        // from --boinc; nil: BOINC clients are served once the cluster has an application
 
 	// Where there are ports:
 	Connections func() gate.Counts // of clients
@@ -178,10 +178,10 @@ func (a *Assembly) openAPI() {
 		a.api.Holds = p.Bucket.Public.InPlace
 	}
 
-	gateway := *cmp.Or(p.BOINC, &boinc.Config{OnDemand: true})
-	gateway.Cluster, gateway.URL, gateway.Node, gateway.Public, gateway.Logger = id.Cluster, id.URL, a.Node, public, logger
-	gateway.API, gateway.Requests, gateway.Uploads, gateway.Network, gateway.SendPage = a.api, signed, receiver, forwarder.Network, website.SendPage
-	face := boinc.New(gateway)
+	boinc := *cmp.Or(p.BOINC, &gateway.Config{OnDemand: true})
+	boinc.Cluster, boinc.URL, boinc.Node, boinc.Public, boinc.Logger = id.Cluster, id.URL, a.Node, public, logger
+	boinc.API, boinc.Requests, boinc.Uploads, boinc.Network, boinc.SendPage = a.api, signed, receiver, forwarder.Network, website.SendPage
+	face := gateway.New(boinc)
 	a.api.BOINC, signed.BOINC, website.BOINC = face, face, face
 
 	a.outside, a.inside = http.NewServeMux(), http.NewServeMux()
@@ -205,7 +205,7 @@ func (a *Assembly) refusal(err error) *protocol.Error {
 }
 
 // Handler answers HTTP requests of clients, publishers and browsers.
-func (a *Assembly) Handler() http.Handler { return boinc.AcceptDoubleSlashes(a.outside) }
+func (a *Assembly) Handler() http.Handler { return gateway.AcceptDoubleSlashes(a.outside) }
 
 // PeerHandler answers HTTP requests of coordinators; peers.CallerOf says whose.
 func (a *Assembly) PeerHandler() http.Handler { return a.inside }

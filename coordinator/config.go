@@ -13,17 +13,17 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+	"github.com/sheafgrid/sheaf/addons/s3"
+	"github.com/sheafgrid/sheaf/addons/site/download"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
-	"github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
 	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
-	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/storage/s3"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -58,7 +58,7 @@ type Config struct {
 	Program string // the version of the program, for the operator to see
 
 	Downloads *download.Offer // what /give offers; nil: nothing. The caller closes it
-	BOINC     *boinc.Config   // from --boinc; nil: BOINC clients are served once the cluster has an application
+	BOINC     *gateway.Config // from --boinc; nil: BOINC clients are served once the cluster has an application
 
 	// Now reads a monotonic clock in milliseconds; nil means the process's own.
 	Now func() int64
@@ -253,19 +253,19 @@ func (c *Config) checkForBOINC(kind front.Kind, a protocol.Address, outside bool
 		kind, cert, key = front.Files, front.Installed(c.Dir), front.Installed(c.Dir)
 	}
 	if kind == front.Own {
-		return fmt.Errorf("--boinc: %w", boinc.ErrCertificate)
+		return fmt.Errorf("--boinc: %w", gateway.ErrCertificate)
 	}
 	if !outside {
 		a.Pin = task.Digest{}
 	}
-	if err := boinc.CheckAddress(a.String()); err != nil {
+	if err := gateway.CheckAddress(a.String()); err != nil {
 		return fmt.Errorf("--boinc: %w", err)
 	}
 	if kind != front.Files || !outside {
 		return nil
 	}
 	if err := front.Trusted(cert, key, a.Hostname(), c.Wall()); err != nil {
-		return fmt.Errorf("--boinc: %w. %w", err, boinc.ErrCertificate)
+		return fmt.Errorf("--boinc: %w. %w", err, gateway.ErrCertificate)
 	}
 	return nil
 }

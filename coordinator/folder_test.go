@@ -16,7 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
+	"github.com/sheafgrid/sheaf/lab/freeport"
 )
 
 // address is a loopback address whose port is free at the moment.

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/site/download"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/members"
-	"github.com/sheafgrid/sheaf/internal/download"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -19,7 +19,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
+	"github.com/sheafgrid/sheaf/lab/freeport"
 )
 
 // startNode runs a real coordinator, alone in its cluster, until it leads and

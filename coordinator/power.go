@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/commons/feed"
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/internal/carbon"
-	"github.com/sheafgrid/sheaf/internal/carbon/feed"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
+	"github.com/sheafgrid/sheaf/lab/freeport"
 )
 
 // What is left by a coordinator that did not come to be, and by a restore that was

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/halt"
+	"github.com/sheafgrid/sheaf/internal/platform/halt"
 )
 
 // How long a node may take to stop in order. A node that has failed gets less time, since whatever failed is likely

@@ -10,8 +10,8 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/halt"
-	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/internal/platform/halt"
+	"github.com/sheafgrid/sheaf/lab/coordinatortest"
 )
 
 // freezableLog is a Raft log on a disk that can hang.

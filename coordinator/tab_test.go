@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/site/tab"
 	"github.com/sheafgrid/sheaf/coordinator/members"
-	"github.com/sheafgrid/sheaf/internal/tab"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 

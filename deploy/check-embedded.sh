@@ -2,10 +2,10 @@
 # Fails if a built file that the programs embed is not what its sources give. It changes nothing in the checkout.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-internal/tab/build.sh --check
+addons/site/tab/build.sh --check
 examples/build.sh --check
-internal/lab/kernels/build.sh --check
-internal/gpu/kernels.sh --check
+lab/kernels/build.sh --check
+addons/gpu/kernels.sh --check
 go test -vet=off ./coordinator/httpapi -run OpenAPI
 
 # These write in place, so they run in a copy.

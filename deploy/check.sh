@@ -26,7 +26,7 @@ unset SHEAF_PYTHON
 mkdir -p "$work/source" "$builds"
 git ls-files -z | xargs -0 cp --parents -t "$work/source"
 cd "$work/source"
-GOGC=400 QUALITY=4 internal/tab/build.sh
+GOGC=400 QUALITY=4 addons/site/tab/build.sh
 git init --quiet --initial-branch main
 git add --force .
 git -c user.name=check -c user.email=check@example.invalid commit --quiet --message "today's files"
@@ -151,7 +151,7 @@ by_demo() {
 
 by_stale() {
   local file
-  for file in internal/tab/built/wasm_exec.js internal/licenses/go.txt; do
+  for file in addons/site/tab/built/wasm_exec.js internal/licenses/go.txt; do
     echo >>"$file"
     stage_placeholders
     deploy/tested-runtimes.sh approve

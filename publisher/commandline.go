@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/python/argparse"
+	"github.com/sheafgrid/sheaf/addons/python/pysource"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/image"
-	"github.com/sheafgrid/sheaf/internal/pysource"
-	"github.com/sheafgrid/sheaf/publisher/argparse"
 	"github.com/sheafgrid/sheaf/publisher/params"
 	"github.com/sheafgrid/sheaf/task"
 )

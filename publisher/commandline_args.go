@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/publisher/argparse"
+	"github.com/sheafgrid/sheaf/addons/python/argparse"
 	"github.com/sheafgrid/sheaf/publisher/params"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/sheafgrid/sheaf/internal/pysource"
+	"github.com/sheafgrid/sheaf/addons/python/argparse"
+	"github.com/sheafgrid/sheaf/addons/python/pysource"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/yamlfile"
-	"github.com/sheafgrid/sheaf/publisher/argparse"
+	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher/params"
 )
 

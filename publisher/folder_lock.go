@@ -3,7 +3,7 @@ package publisher
 import (
 	"context"
 
-	"github.com/sheafgrid/sheaf/publisher/environment/lock"
+	"github.com/sheafgrid/sheaf/addons/environments/lock"
 	"github.com/sheafgrid/sheaf/task"
 )
 

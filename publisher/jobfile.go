@@ -17,13 +17,13 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/native"
+	"github.com/sheafgrid/sheaf/internal/sandbox/native"
+	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/internal/wasm"
-	"github.com/sheafgrid/sheaf/internal/yamlfile"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
-	"github.com/sheafgrid/sheaf/publisher/environment"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -85,8 +85,8 @@ type JobFile struct {
 	ChosenLimits task.Limits      // where not zero, the caller has set that limit, so an environment's default does not apply
 	OtherInputs  []string         // with InheritsInputs: the paths of the other inputs, as far as they are known
 
-	environment *environment.Environment // set by prepared
-	invocation  []string                 // CommandLine.Invocation
+	environment *environments.Environment // set by prepared
+	invocation  []string                  // CommandLine.Invocation
 
 	lines     map[string]int
 	inputKeys map[string]string  // from an input, such as inputs[2], to the key that added it, such as stdin
@@ -312,7 +312,7 @@ func appName(program string) string {
 	if cpython.IsScript(program) {
 		return pythonApp
 	}
-	if environment.Interpreter(program) != "" {
+	if environments.Interpreter(program) != "" {
 		return environmentApp
 	}
 	base := strings.ToLower(filepath.Base(filepath.ToSlash(program)))

@@ -8,8 +8,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/sheafgrid/sheaf/internal/image"
-	"github.com/sheafgrid/sheaf/publisher/environment"
+	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/environments"
 )
 
 // Requirements describes the software that a job needs. The zero value means that the job names none.
@@ -70,5 +70,5 @@ func (r *yamlReader) requirements(n *yaml.Node) (q Requirements) {
 
 // IsCommand reports whether a program on the command line names a command of the environment, rather than a file.
 func (r Requirements) IsCommand(program string) bool {
-	return r.Given() && environment.Interpreter(program) == "" && filepath.Base(program) == program && filepath.Ext(program) != ".wasm" && !image.Is(program)
+	return r.Given() && environments.Interpreter(program) == "" && filepath.Base(program) == program && filepath.Ext(program) != ".wasm" && !image.Is(program)
 }

@@ -13,7 +13,7 @@ import (
 	"sort"
 
 	"github.com/sheafgrid/sheaf/internal/pace"
-	"github.com/sheafgrid/sheaf/internal/textfile"
+	"github.com/sheafgrid/sheaf/internal/text/textfile"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/indexing"
 )

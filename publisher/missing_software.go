@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/internal/image"
-	"github.com/sheafgrid/sheaf/internal/lazyregexp"
+	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
-	"github.com/sheafgrid/sheaf/publisher/environment"
-	"github.com/sheafgrid/sheaf/publisher/environment/requirements"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -23,7 +23,7 @@ func ImageAdvice(spec *task.JobSpec, level uint8, stderr string) string {
 	case spec.ImageDisk(level) == 0:
 		return ""
 	case spec.Lock() != nil:
-		return environment.Advice(stderr)
+		return environments.Advice(stderr)
 	}
 	return image.Advice(stderr)
 }
@@ -37,7 +37,7 @@ func (f *JobFile) FailureAdvice(ctx context.Context, spec *task.JobSpec, level u
 		all = append(all, own.MissingAdvice(stderr, spec.Setup))
 	}
 	if spec.Image == nil {
-		all = append(all, environment.VersionAdvice(stderr), f.ImportAdvice(ctx, stderr))
+		all = append(all, environments.VersionAdvice(stderr), f.ImportAdvice(ctx, stderr))
 	}
 	return slices.DeleteFunc(all, func(advice string) bool { return advice == "" })
 }
@@ -45,13 +45,13 @@ func (f *JobFile) FailureAdvice(ctx context.Context, spec *task.JobSpec, level u
 // ImportAdvice says how to get an environment for a script that failed on an import, or on another limitation of
 // WebAssembly. It returns "" for other failures.
 func (f *JobFile) ImportAdvice(ctx context.Context, stderr string) string {
-	if !environment.WouldHelp(stderr) || !cpython.IsScript(f.Program) {
+	if !environments.WouldHelp(stderr) || !cpython.IsScript(f.Program) {
 		return ""
 	}
 	native := *f
 	native.Requirements.Native = true
 	var modules []string
-	missing := environment.MissingModule(stderr)
+	missing := environments.MissingModule(stderr)
 	for _, name := range f.ownScripts() {
 		script, err := native.readScript(ctx, name, nil)
 		if err != nil {
@@ -74,7 +74,7 @@ func (f *JobFile) ImportAdvice(ctx context.Context, stderr string) string {
 	paths, _ := cpython.SplitPackages(f.Dir, f.Packages)
 	own, _ := cpython.Tools{}.Pack(ctx, nil, f.Dir, paths) // planning reports the error
 	modules = slices.DeleteFunc(append(modules, missing), func(m string) bool { return slices.Contains(own.Modules, m) })
-	return f.environmentRemedy(environment.Distributions(modules)) + f.stackAdvice(missing)
+	return f.environmentRemedy(environments.Distributions(modules)) + f.stackAdvice(missing)
 }
 
 // stackAdvice says how a missing module could run in WebAssembly, if a large runtime has it or it is known to be pure.
@@ -84,7 +84,7 @@ func (f *JobFile) stackAdvice(module string) string {
 	if stack == cpython.Numpy && !pure {
 		return ""
 	}
-	name := environment.Distribution(module)
+	name := environments.Distribution(module)
 	option := "packages: [" + name + "]"
 	if f.Path == commandLine {
 		option = "--package " + name
@@ -99,7 +99,7 @@ func (f *JobFile) stackAdvice(module string) string {
 // environmentRemedy offers a requirements file that lies near the script, or else the given packages.
 func (f *JobFile) environmentRemedy(packages []string) string {
 	flags, value := []string{"--native"}, "{native: true}"
-	if file := environment.FindFile(f.Dir, filepath.Dir(f.Program), "."); file != "" {
+	if file := environments.FindFile(f.Dir, filepath.Dir(f.Program), "."); file != "" {
 		flags, value = []string{"--requirements", file}, yamlText(filepath.ToSlash(file))
 	} else if len(packages) > 0 {
 		flags, value = withFlags(packages), "["+strings.Join(packages, ", ")+"]"

@@ -5,7 +5,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/internal/pysource"
+	"github.com/sheafgrid/sheaf/addons/python/pysource"
 )
 
 var forwardSlashes = strings.NewReplacer(`\\`, "/", `\`, "/")

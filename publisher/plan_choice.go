@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
-	"github.com/sheafgrid/sheaf/publisher/environment"
-	"github.com/sheafgrid/sheaf/publisher/environment/requirements"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -31,7 +31,7 @@ func RuntimeOf(spec *task.JobSpec) string {
 
 // chooseEnvironment returns the requirements of the environment that the job needs, or nil if it runs without one.
 func (f *JobFile) chooseEnvironment(ctx context.Context) (*requirements.Spec, error) {
-	r, interpreter := f.Requirements, environment.Interpreter(f.Program)
+	r, interpreter := f.Requirements, environments.Interpreter(f.Program)
 	switch {
 	case !r.Given() && interpreter == "python":
 		return f.chooseByHeader(ctx)
@@ -100,7 +100,7 @@ func (f *JobFile) ownScripts() []string {
 	if f.Reduce != nil {
 		names = append(names, f.Reduce.Program)
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return environment.Interpreter(name) == "" })
+	return slices.DeleteFunc(names, func(name string) bool { return environments.Interpreter(name) == "" })
 }
 
 func (f *JobFile) fitsWebAssembly(ctx context.Context, spec *requirements.Spec) bool {
@@ -111,7 +111,7 @@ func (f *JobFile) fitsWebAssembly(ctx context.Context, spec *requirements.Spec) 
 	}
 	for _, name := range f.ownScripts() {
 		script, err := cpython.ReadScript(ctx, f.local(name), nil)
-		if err != nil || !cpython.IsScript(name) || !environment.FitsWebAssembly(spec, script) || f.usesParent(script) {
+		if err != nil || !cpython.IsScript(name) || !environments.FitsWebAssembly(spec, script) || f.usesParent(script) {
 			return false
 		}
 	}
@@ -146,9 +146,9 @@ func (f *JobFile) chooseByHeader(ctx context.Context) (*requirements.Spec, error
 		return nil, rejected
 	case err != nil:
 		f.doubtf("the header of %s is ignored: %v", f.Program, err)
-	case len(environment.Unmet(spec, script)) > 0:
+	case len(environments.Unmet(spec, script)) > 0:
 		f.doubtf("%s runs in WebAssembly, with %s, although its header asks for %s. To follow the header, %s.",
-			f.Program, runtimeVersions, strings.Join(environment.Unmet(spec, script), ", "), f.nativeRemedy())
+			f.Program, runtimeVersions, strings.Join(environments.Unmet(spec, script), ", "), f.nativeRemedy())
 	}
 	return nil, nil
 }
@@ -159,7 +159,7 @@ func (f *JobFile) needsListedPackage(spec *requirements.Spec, script *cpython.Sc
 		return slices.Contains([]string{".py", ".pyc", ".zip", ".whl"}, path.Ext(in.Path))
 	})
 	return !bringsCode && len(f.Packages) == 0 && f.Runtime == "" && slices.ContainsFunc(script.Imports(), func(i cpython.Import) bool {
-		return i.Certain && i.Module != "numpy" && i.Module != "joblib" && environment.Lists(spec, i.Module)
+		return i.Certain && i.Module != "numpy" && i.Module != "joblib" && environments.Lists(spec, i.Module)
 	})
 }
 
@@ -170,7 +170,7 @@ func (f *JobFile) readRequirements(ctx context.Context) (*requirements.Spec, err
 	if r.Lock != nil {
 		named = nil // the lock has them
 	}
-	from := environment.Sources{Dir: f.Dir, Lock: r.Lock, Packages: slices.Concat(r.Packages, named)}
+	from := environments.Sources{Dir: f.Dir, Lock: r.Lock, Packages: slices.Concat(r.Packages, named)}
 	if r.File != "" {
 		from.File = f.local(r.File)
 	}

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
-	"github.com/sheafgrid/sheaf/publisher/environment"
-	"github.com/sheafgrid/sheaf/publisher/environment/requirements"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -67,7 +67,7 @@ func (f *JobFile) prepared(ctx context.Context) (*JobFile, error) {
 	}
 	r, tools := f.Requirements, f.Environments
 	key, _ := json.Marshal(spec) // it has only strings and integers
-	own.environment, err = once(own.memo, func() (*environment.Environment, error) {
+	own.environment, err = once(own.memo, func() (*environments.Environment, error) {
 		return tools.build(ctx, spec, r)
 	}, "environment", string(key), r.Python, r.Prefer)
 	own.App = environmentApp
@@ -81,13 +81,13 @@ func (f *JobFile) prepared(ctx context.Context) (*JobFile, error) {
 	return &own, own.chooseStack(ctx) // for the scripts that check results
 }
 
-func (t EnvironmentTools) build(ctx context.Context, spec *requirements.Spec, r Requirements) (*environment.Environment, error) {
+func (t EnvironmentTools) build(ctx context.Context, spec *requirements.Spec, r Requirements) (*environments.Environment, error) {
 	if t.Check != nil {
 		if err := t.Check(ctx); err != nil {
 			return nil, err
 		}
 	}
-	e, err := environment.Build(ctx, spec, environment.Options{Python: r.Python, Prefer: r.Prefer, Upgrade: r.Upgrade, Progress: t.progress})
+	e, err := environments.Build(ctx, spec, environments.Options{Python: r.Python, Prefer: r.Prefer, Upgrade: r.Upgrade, Progress: t.progress})
 	if err == nil {
 		t.say("using a native environment with %s", e.Summary())
 	}
@@ -127,7 +127,7 @@ func nativeWork(wall task.Millis) uint64 {
 
 // inEnvironment reports whether a program is a script that the job's environment would run.
 func (f *JobFile) inEnvironment(program string) bool {
-	return f.environment != nil && environment.Interpreter(program) != ""
+	return f.environment != nil && environments.Interpreter(program) != ""
 }
 
 func (f *JobFile) reducesInImage() bool {
@@ -206,14 +206,14 @@ func (f *JobFile) checkImports(key string, script *cpython.Script, provided []st
 	var missing []string
 	known := slices.Concat(provided, f.environment.Modules, []string{"distutils"}) // setuptools provides it through a hook
 	for _, i := range script.Imports() {
-		if i.Certain && environment.Distribution(i.Module) != "" && !slices.Contains(known, i.Module) && !slices.Contains(missing, i.Module) {
+		if i.Certain && environments.Distribution(i.Module) != "" && !slices.Contains(known, i.Module) && !slices.Contains(missing, i.Module) {
 			missing = append(missing, i.Module)
 		}
 	}
 	if len(missing) == 0 {
 		return nil
 	}
-	packages := environment.Distributions(missing)
+	packages := environments.Distributions(missing)
 	text := fmt.Sprintf("%s needs %s, which the environment does not have. Add %s to the requirements", script.Name, strings.Join(missing, ", "), strings.Join(packages, ", "))
 	if f.Path == commandLine {
 		text += ", or " + f.commandWith(withFlags(packages)...)

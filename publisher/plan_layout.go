@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/python/pysource"
+	"github.com/sheafgrid/sheaf/addons/python/scriptdirs"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/image"
-	"github.com/sheafgrid/sheaf/internal/lazyregexp"
-	"github.com/sheafgrid/sheaf/internal/pysource"
+	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
-	"github.com/sheafgrid/sheaf/publisher/scriptdirs"
 	"github.com/sheafgrid/sheaf/task"
 )
 

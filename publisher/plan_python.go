@@ -10,12 +10,12 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/addons/environments/pins"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/quantity"
-	"github.com/sheafgrid/sheaf/internal/yamlfile"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
-	"github.com/sheafgrid/sheaf/publisher/environment"
-	"github.com/sheafgrid/sheaf/publisher/environment/pins"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -148,9 +148,9 @@ func (s *scripts) command(script *cpython.Script) []string {
 	case !s.native:
 		return []string{script.Path()}
 	case strings.HasPrefix(script.Name, "-"):
-		return []string{environment.Interpreter(script.Name), "./" + script.Name}
+		return []string{environments.Interpreter(script.Name), "./" + script.Name}
 	}
-	return []string{environment.Interpreter(script.Name), script.Name}
+	return []string{environments.Interpreter(script.Name), script.Name}
 }
 
 func (s *scripts) check(ctx context.Context, key, path string, script *cpython.Script, named []InputFile) error {

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/sheafgrid/sheaf/addons/python/pysource"
+	"github.com/sheafgrid/sheaf/addons/python/scriptdirs"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/pysource"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
-	"github.com/sheafgrid/sheaf/publisher/scriptdirs"
 	"github.com/sheafgrid/sheaf/task"
 )
 

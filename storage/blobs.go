@@ -2,7 +2,7 @@
 //
 // It holds the interface, Blobs, with its promises, the errors and the limits that every store shares, and Body, which
 // checks a blob on its way in. The stores are in the packages below: dir for large blobs, segments for small ones, s3
-// for a bucket, and tiered, which joins two of them. Package storagetest in internal/lab holds the tests that all pass.
+// for a bucket, and tiered, which joins two of them. Package storagetest in lab holds the tests that all pass.
 //
 // It does no I/O of its own, starts no goroutine, and never looks into what the bytes mean.
 package storage

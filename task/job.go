@@ -16,7 +16,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
 // ErrBadJob is wrapped by every refusal of a job specification. The text says which field and what would be accepted.

@@ -52,7 +52,7 @@ const kinds = {
     await operate("boinc", "enable", "--key", "boinc.key");
     const account = new URLSearchParams({ email_addr: email, user_name: "ada", consent_flag: 1, passwd_hash: createHash("md5").update(password + email).digest("hex") });
     const key = await slowly("a BOINC account", async () => (await (await fetch(`${url}/create_account.php?${account}`)).text()).match(/<authenticator>(\w+)/)[1]);
-    cpSync(join(root, "internal/lab/processes/boinc"), dir, { recursive: true });
+    cpSync(join(root, "lab/processes/boinc"), dir, { recursive: true });
     writeFileSync(join(dir, "gui_rpc_auth.cfg"), password);
     const client = lab.spawn("boinc", "--dir", dir, "--gui_rpc_port", port, "--skip_cpu_benchmarks");
     const command = (...args) => execFileSync("boinccmd", ["--host", `127.0.0.1:${port}`, "--passwd", password, ...args], { cwd: dir, stdio: "pipe" });

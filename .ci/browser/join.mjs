@@ -93,7 +93,7 @@ async function togglePause(state) {
 }
 
 async function pauseAndLogOff() {
-  const job = await lab.submit({ name: "long", program: join(root, "internal/lab/kernels/sha256.wasm"), args: ["50000"], split: { range: { from: 0, to: 1, step: 1 } }, limits });
+  const job = await lab.submit({ name: "long", program: join(root, "lab/kernels/sha256.wasm"), args: ["50000"], split: { range: { from: 0, to: 1, step: 1 } }, limits });
   await computing();
   await togglePause("computing");
   await until("the pause", async () => (await client("status")).rules.paused);

@@ -113,7 +113,7 @@ const stories = {
     check(story.includes("first-million") && story.includes(description), "the job's name and the project's description are shown");
     check(await until("a picture", () => tab.locator("#tab-tasks img").evaluate((img) => img.naturalWidth)), "and so is the project's picture");
     await until("all results", async () => await tab.number("delivered") === 10);
-    await lab.submit(single("long-search", "internal/lab/kernels/sha256.wasm", ["1000000000"], { project: "prime-gaps", limits: { ...limits, work: "50T" } }));
+    await lab.submit(single("long-search", "lab/kernels/sha256.wasm", ["1000000000"], { project: "prime-gaps", limits: { ...limits, work: "50T" } }));
     await until("a long task", () => tab.locator("#tab-tasks progress").count());
     await picture("pending");
 
@@ -166,7 +166,7 @@ const stories = {
   // The cluster hears of a tab's end well before it would notice the silence.
   async closing(lab) {
     await lab.coordinators(1);
-    await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"]));
+    await lab.submit(single("endless", "lab/kernels/sha256.wasm", ["1000000000"]));
     const ends = {
       closed: (tab) => tab.close({ runBeforeUnload: true }),
       "left for another page": (tab) => tab.goto(lab.nodes[0].url),
@@ -222,7 +222,7 @@ const stories = {
   // The page's timers are throttled, and then the whole browser sleeps, each for longer than the watchdogs wait.
   async asleep(lab) {
     await lab.coordinators(1);
-    await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"], { limits: { ...limits, work: "50T" } }));
+    await lab.submit(single("endless", "lab/kernels/sha256.wasm", ["1000000000"], { limits: { ...limits, work: "50T" } }));
     const tab = await lab.open(await lab.profile()), age = async () => (await tab.locator("#tab-tasks").textContent()).match(/running for .*/)[0];
     const undisturbed = async () => {
       await sleep(3000);
@@ -285,7 +285,7 @@ const stories = {
     await second.compute();
     check((await until("a note", second.note)).includes("Another tab"), "a second tab of one browser leaves it to the first");
 
-    const endless = await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"])), took = [];
+    const endless = await lab.submit(single("endless", "lab/kernels/sha256.wasm", ["1000000000"])), took = [];
     for (let turn = 0; turn < 5; turn++) {
       await until("a task that never calls the system", async () => /for [1-9]\d* s/.test(await tab.locator("#tab-tasks").textContent()));
       await tab.evaluate(() => document.getElementById("tab-stop").addEventListener("click", () => globalThis.stoppedAt = Date.now()));
@@ -499,7 +499,7 @@ const stories = {
   // A phone on its battery, which is plugged in and out.
   async battery(lab) {
     await lab.coordinators(1);
-    await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"]));
+    await lab.submit(single("endless", "lab/kernels/sha256.wasm", ["1000000000"]));
     const profile = await lab.profile(phone), plug = (tab, charging) => tab.evaluate((to) => Object.assign(globalThis.battery, { charging: to }).dispatchEvent(new Event("chargingchange")), charging);
     await profile.addInitScript(() => {
       globalThis.battery = Object.assign(new EventTarget(), { charging: false });
@@ -547,7 +547,7 @@ const stories = {
     check(valid.length === tasks && new Set(valid.map((a) => a.index)).size === tasks, "each task has one accepted result");
     check(progress.wrong === 0 && progress.credit === valid.reduce((sum, a) => sum + a.credit, 0), "and is paid once");
 
-    const endless = await lab.submit(single("endless", "internal/lab/kernels/sha256.wasm", ["1000000000"], { project: "last", limits: { ...limits, wall: "100s", deadline: "120s" } }));
+    const endless = await lab.submit(single("endless", "lab/kernels/sha256.wasm", ["1000000000"], { project: "last", limits: { ...limits, wall: "100s", deadline: "120s" } }));
     const tab = await lab.open(profile = await lab.profile());
     await tab.compute();
     await until("its task", () => tab.locator("#tab-tasks progress").count());
@@ -561,7 +561,7 @@ const stories = {
   // Processor time of the whole browser, and of an installed client with wazero. Each task is the first that a new tab sees of its program.
   async speed(lab) {
     await lab.coordinators(1);
-    const kernels = [...readFileSync(join(root, "internal/lab/kernels/kernels.go"), "utf8").matchAll(/\{"(\w+)", "[^"]+", ([\d_]+)\}/g)];
+    const kernels = [...readFileSync(join(root, "lab/kernels/kernels.go"), "utf8").matchAll(/\{"(\w+)", "[^"]+", ([\d_]+)\}/g)];
     for (const project of ["tab", "installed"]) await lab.submit(primes(`first-${project}`, 1, 1000, { project }));
     const installed = lab.client("installed", "--allow", "installed"), times = new Map(kernels.map(([, name]) => [name, { tab: [], installed: [] }]));
     for (let turn = 1; turn <= Number(flags.turns); turn++) {
@@ -571,7 +571,7 @@ const stories = {
       for (const [, name, rounds] of kernels) {
         for (const [project, pid] of [["tab", (await lab.browser()).pid], ["installed", installed.pid]]) {
           const before = cpu(pid), seed = 2 * turn + Number(project === "tab");
-          await (await lab.submit(single(`${name}-${seed}`, `internal/lab/kernels/${name}.wasm`, [rounds.replaceAll("_", "")], { project, seed }))).done();
+          await (await lab.submit(single(`${name}-${seed}`, `lab/kernels/${name}.wasm`, [rounds.replaceAll("_", "")], { project, seed }))).done();
           times.get(name)[project].push(cpu(pid) - before);
         }
       }

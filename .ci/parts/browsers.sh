@@ -8,9 +8,9 @@ need_browsers() {
 }
 
 build_tab() {
-  TAB_OUT=$BUILT/tab internal/tab/build.sh
-  printf '{"Replace": {"%s": "%s", "%s": "%s"}}' {"$PWD/internal/tab/built","$BUILT/tab"}/sheaf.wasm.br \
-    {"$PWD/internal/tab/built","$BUILT/tab"}/wasm_exec.js >"$BUILT/tab/overlay.json"
+  TAB_OUT=$BUILT/tab addons/site/tab/build.sh
+  printf '{"Replace": {"%s": "%s", "%s": "%s"}}' {"$PWD/addons/site/tab/built","$BUILT/tab"}/sheaf.wasm.br \
+    {"$PWD/addons/site/tab/built","$BUILT/tab"}/wasm_exec.js >"$BUILT/tab/overlay.json"
   go build -overlay="$BUILT/tab/overlay.json" -o "$BUILT/tab" ./cmd/sheaf
 }
 
@@ -20,7 +20,7 @@ need_tab() {
   GOFLAGS+=" -overlay=$BUILT/tab/overlay.json"
 }
 
-tab='go:cmd/sheaf-tab internal/tab .ci/browser/tab*.mjs go:examples internal/sandbox/testdata/*.wasm'
+tab='go:cmd/sheaf-tab addons/site/tab .ci/browser/tab*.mjs go:examples internal/sandbox/testdata/*.wasm'
 
 tabs() { node .ci/browser/tab.mjs "$BUILT/tab/sheaf" "$@"; }
 
@@ -50,7 +50,7 @@ same_results() {
   tests ./internal/sandbox -run "$in_browser" -args -long -browser chromium
 }
 
-check long volunteering --alone "$tab" go:internal/web coordinator/site
+check long volunteering --alone "$tab" go:addons/site/web addons/site
 volunteering() {
   need_tab
   for browser in chromium firefox; do
@@ -60,7 +60,7 @@ volunteering() {
   done
 }
 
-check long under_faults --alone "$tab" internal/lab/demo
+check long under_faults --alone "$tab" lab/demo
 under_faults() {
   need_tab
   step "tabs under faults"
@@ -68,14 +68,14 @@ under_faults() {
   tabs demo --pictures "$OUTPUT"
 }
 
-check long site test:internal/lab/coordinatortest .ci/browser/site.mjs
+check long site test:lab/coordinatortest .ci/browser/site.mjs
 site() {
   need_browsers
   step "the public site"
-  tests ./internal/lab/coordinatortest -run TestSiteInABrowser -args -browser
+  tests ./lab/coordinatortest -run TestSiteInABrowser -args -browser
 }
 
-check long pictures "$tab $RUNTIME" go:internal/web go:publisher/plot .ci/browser/pictures.mjs
+check long pictures "$tab $RUNTIME" go:addons/site/web go:addons/tables/plot .ci/browser/pictures.mjs
 pictures() {
   need_tab
   step "the README's pictures can be made"

@@ -8,20 +8,20 @@ requirements() {
   tests ./cmd/sheaf -run "$(scripts environment environment_layout environment_sweep)" -args -long
 }
 
-check long building test:publisher/environment/{resolve,layers}
+check long building test:addons/environments/{resolve,layers}
 building() {
   need_runtime
   step "resolving and building"
-  tests -p 1 ./publisher/environment/{resolve,layers} -args -long
+  tests -p 1 ./addons/environments/{resolve,layers} -args -long
 }
 
-check long pins test:publisher/environment/pins publisher/environment/pins
+check long pins test:addons/environments/pins addons/environments/pins
 pins() {
   need_runtime
   step "the pins, on this processor and on emulated ones"
   need g++ gfortran
-  [ -x "$TOOLS/qemu-x86_64" ] || publisher/environment/pins/testdata/qemu.sh "$TOOLS/qemu-x86_64"
-  tests ./publisher/environment/pins -args -long -qemu "$TOOLS/qemu-x86_64"
+  [ -x "$TOOLS/qemu-x86_64" ] || addons/environments/pins/testdata/qemu.sh "$TOOLS/qemu-x86_64"
+  tests ./addons/environments/pins -args -long -qemu "$TOOLS/qemu-x86_64"
 }
 
 check long functions "$PYTHON"

@@ -13,7 +13,7 @@ primer3() {
   cluster primer3 --tasks 220 DIR
 }
 
-check long containers "$clusters" examples/containers internal/lab/bench
+check long containers "$clusters" examples/containers lab/bench
 containers() {
   step "Fortran in an image, beside a liar"
   need mmdebstrap umoci skopeo gfortran

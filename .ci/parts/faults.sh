@@ -11,10 +11,10 @@ kills() {
   "$BUILT/sheaf" bench kill --rounds 3 --json | tail -n 1
 }
 
-check long histories "$NODE $HARNESS" test:internal/lab/histories
+check long histories "$NODE $HARNESS" test:lab/histories
 histories() {
   step "histories under faults: 105 in virtual time, 4 of real processes"
-  tests ./internal/lab/histories -run TestLinearizable -args -histories=7
+  tests ./lab/histories -run TestLinearizable -args -histories=7
   tests ./cmd/sheaf -run 'TestLinearizableProcesses|TestStoppedLeader' -args -process-histories=2 -stopped-rounds=2 -stopped-for=10s
 }
 
@@ -44,7 +44,7 @@ killed_programs() {
   tests ./internal/sandbox -run 'TestKilledAtAnyMoment|TestNativeAsAnOrdinaryUser' -args -kills=30 -long
 }
 
-check long planted test:internal/planted test:internal/lab/histories test:coordinator/{consensus,state} test:storage/{dir,segments,volumes} test:coordinator/blobs test:internal/lab/coordinatortest
+check long planted test:internal/planted test:lab/histories test:coordinator/{consensus,state} test:storage/{dir,segments,volumes} test:coordinator/blobs test:lab/coordinatortest
 planted() {
   step "the checkers see: planted bugs"
   go vet -tags "planted,$TAGS" ./internal/planted ./coordinator/state

@@ -26,8 +26,8 @@ fuzz_in() {
   rm "$OUTPUT/fuzz.test"
 }
 
-check long coordinator "$(inputs_in coordinator internal/lab)"
-coordinator() { fuzz_in coordinator internal/lab; }
+check long coordinator "$(inputs_in coordinator lab)"
+coordinator() { fuzz_in coordinator lab; }
 
 check long client "$(inputs_in client)"
 client() { fuzz_in client; }
@@ -35,6 +35,6 @@ client() { fuzz_in client; }
 check long publisher "$(inputs_in publisher)"
 publisher() { fuzz_in publisher; }
 
-elsewhere=('*_test.go' ':!'{coordinator,internal/lab,client,publisher})
+elsewhere=('*_test.go' ':!'{coordinator,lab,client,publisher})
 check long others "$(inputs_in "${elsewhere[@]}")"
 others() { fuzz_in "${elsewhere[@]}"; }

@@ -19,48 +19,48 @@ golang() {
   step "vet"
   need_sheaf # or both would compile the same packages
   go vet ./...
-  for_browser go vet ./cmd/sheaf-tab ./client/journal ./internal/remote/http ./internal/browser
+  for_browser go vet ./cmd/sheaf-tab ./client/journal ./internal/remote/http ./internal/platform/browser
 
   step "staticcheck"
   "$TOOLS/staticcheck" ./...
-  for_browser "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./cmd/sheaf-tab ./client ./client/journal ./internal/{browser,matrix,remote/...,sandbox,sandbox/child} # what other systems use is unused here
+  for_browser "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./cmd/sheaf-tab ./client ./client/journal ./internal/{platform/browser,matrix,remote/...,sandbox,sandbox/child} # what other systems use is unused here
 }
 
-check short shell '*.sh' '*.sbatch' .ci/run deploy/debian deploy/python/science/bin publisher/toolchain/support .github
+check short shell '*.sh' '*.sbatch' .ci/run deploy/debian deploy/python/science/bin addons/porting/toolchain/support .github
 shell() {
   need shellcheck
   mapfile -t shell < <(files '*.sh' 'deploy/*.sbatch')
-  shellcheck .ci/run deploy/debian/p* deploy/python/science/bin/* publisher/toolchain/support/wasm-opt "${shell[@]}"
+  shellcheck .ci/run deploy/debian/p* deploy/python/science/bin/* addons/porting/toolchain/support/wasm-opt "${shell[@]}"
   install_tool github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
   "$TOOLS/actionlint"
 }
 
-check short javascript '*.js' '*.mjs' internal/tab
+check short javascript '*.js' '*.mjs' addons/site/tab
 javascript() {
   need_node
-  mapfile -t pages < <(files '*/assets/*.js' ':!internal/tab' ':!internal/lab/tabtest')
+  mapfile -t pages < <(files '*/assets/*.js' ':!addons/site/tab' ':!lab/tabtest')
   browser=.ci/browser/node_modules/.bin
-  "$browser/eslint" --config .ci/browser/eslint.config.mjs .ci/browser internal/tab/assets internal/lab/tabtest/assets internal/matrix/browser "${pages[@]}"
+  "$browser/eslint" --config .ci/browser/eslint.config.mjs .ci/browser addons/site/tab/assets lab/tabtest/assets internal/matrix/browser "${pages[@]}"
   "$browser/tsc" --noEmit --checkJs --target es2022 --lib es2023,dom,dom.iterable --moduleDetection force "${pages[@]}"
-  for config in internal/tab/tsconfig.*.json; do "$browser/tsc" --project "$config"; done
+  for config in addons/site/tab/tsconfig.*.json; do "$browser/tsc" --project "$config"; done
 }
 
-check short compiled '*.c' '*.cc' '*.h' '*.f90' '*.R' '*.clang-tidy' examples/environments publisher/environment/pins
+check short compiled '*.c' '*.cc' '*.h' '*.f90' '*.R' '*.clang-tidy' examples/environments addons/environments/pins
 compiled() {
   step "C, C++, Fortran and R"
   need g++ clang-tidy-14 clang-14 lld-14 wasi-libc libclang-rt-14-dev-wasm32 gfortran r-cran-lintr
-  mapfile -t c < <(files '*.c' ':!deploy/python/src/'{main,rewind,unfreeze}.c ':!deploy/python/science/src' ':!publisher/environment/pins')
-  clang-tidy-14 --quiet "${c[@]}" -- --target=wasm32-wasi -mexception-handling -std=gnu11 -Iexamples/guest -Iinternal/lab/kernels/src 2>"$OUTPUT/clang-tidy.log" || {
+  mapfile -t c < <(files '*.c' ':!deploy/python/src/'{main,rewind,unfreeze}.c ':!deploy/python/science/src' ':!addons/environments/pins')
+  clang-tidy-14 --quiet "${c[@]}" -- --target=wasm32-wasi -mexception-handling -std=gnu11 -Iexamples/guest -Ilab/kernels/src 2>"$OUTPUT/clang-tidy.log" || {
     cat "$OUTPUT/clang-tidy.log"
     exit 1
   }
-  clang-tidy-14 --quiet publisher/toolchain/support/*.cc -- -std=c++17 "-D__builtin_wasm_throw(tag,payload)="
+  clang-tidy-14 --quiet addons/porting/toolchain/support/*.cc -- -std=c++17 "-D__builtin_wasm_throw(tag,payload)="
   gfortran -std=f2018 -Wall -Wextra -Werror -fsyntax-only examples/containers/*.f90
   Rscript -e 'found <- lintr::lint_dir("examples/environments"); print(found); quit(status = length(found) > 0)'
 
   step "the pins: linters, and the library matches its source"
   need clang-19 lld-19
-  pins=publisher/environment/pins
+  pins=addons/environments/pins
   for file in "$pins"/preload/*.c; do clang-tidy-14 --quiet "$file" -- -std=gnu11; done # given several files, it overlooks va_start
   Rscript -e "found <- lintr::lint('$pins/startup/Rprofile'); print(found); quit(status = length(found) > 0)"
   "$pins/preload/build.sh" "$BUILT/libpins.so"

@@ -8,15 +8,15 @@ certificates() {
   tests ./coordinator/front -run TestACMEWithPebble -args -pebble "$TOOLS"
 }
 
-check short boinc_application test:client/boincapp
+check short boinc_application test:addons/boinc/boincapp
 boinc_application() {
   need boinc-client
   step "the application under BOINC's own client, with its signature"
-  tests ./client/boincapp -run TestUnderBOINCsOwnClient -args -boinc
+  tests ./addons/boinc/boincapp -run TestUnderBOINCsOwnClient -args -boinc
 }
 
 # The driver runs at the lowest priority and must answer in time, so nothing else may run beside it.
-check long limits --alone "$AGENT $(script_files gpu power steer)" go:cmd/sheaf-gpu cmd/sheaf/internal/volunteer
+check long limits --alone "$AGENT $(script_files gpu power steer)" go:cmd/sheaf-gpu addons/desktop
 limits() {
   need mesa-vulkan-drivers libvulkan1
   step "a volunteer's graphics card, and limits that depend on other programs"
@@ -44,13 +44,13 @@ stories() {
 }
 
 lending=(client_partners commons finding partners_operator)
-check long partners "$OPERATOR $DESKTOP $(script_files "${lending[@]}")" go:cmd/sheaf/internal/logs
+check long partners "$OPERATOR $DESKTOP $(script_files "${lending[@]}")" go:addons/commons
 partners() {
   step "several clusters: partners, directories and successors"
   tests ./cmd/sheaf -run "$(scripts "${lending[@]}")" -args -long
 }
 
-check long boinc_client "$NODE $HARNESS" go:client/boincapp internal/lab/{boincjob,boinctest}
+check long boinc_client "$NODE $HARNESS" go:addons/boinc/boincapp lab/{boincjob,boinctest}
 boinc_client() {
   local story status=0
   local -A runs

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # A real release, and every way to install Sheaf.
 
-check short installing "$PYTHON $AGENT" deploy examples .go-version go:client/update go:cmd/sheaf-{gpu,tab,tray} internal/{licenses,tab,gpu,matrix,lab/kernels,lab/demo} \
-  publisher/numeric coordinator/site/give.go go:internal/web
+check short installing "$PYTHON $AGENT" deploy examples .go-version go:addons/desktop/update go:cmd/sheaf-{gpu,tab,tray} internal/{licenses,tab,gpu,matrix,lab/kernels,lab/demo} \
+  publisher/numeric addons/site/give.go go:addons/site/web
 installing() {
   uses sed -n '/^\x60\x60\x60[a-z]/,/^\x60/p' README.md # its blocks of code
   step "a release for all systems; the README's sweep after each way to install"
@@ -16,18 +16,18 @@ installing() {
   once release ln -s full "$BUILT/dist" # see need_release
 }
 
-check long stale 'deploy/*.sh' go:deploy/licenses internal/tab/build.sh .go-version
+check long stale 'deploy/*.sh' go:deploy/licenses addons/site/tab/build.sh .go-version
 stale() {
   step "a release fails if an embedded file is stale"
   need_compilers
   deploy/check.sh stale
 }
 
-check long updates test:client/update "$AGENT $HARNESS" cmd/sheaf/internal/volunteer
+check long updates test:addons/desktop/update "$AGENT $HARNESS" addons/desktop
 updates() {
   step "updates of a running client, and updates killed 30 times"
   tests ./cmd/sheaf -run TestUpdateOfARunningClient -args -long
-  tests ./client/update -run TestKilledAtAnyMoment -args -kills=30
+  tests ./addons/desktop/update -run TestKilledAtAnyMoment -args -kills=30
 }
 
 check long vulnerabilities deploy/check-go.sh .go-version .ci/vulndb go.mod

@@ -9,7 +9,7 @@ send_functions() {
     "$BUILT/sender/bin/python" -m pytest -q -p no:cacheprovider publisher/python/tests/test_large_runtimes.py
 }
 
-check long runtimes "$PYTHON $AGENT" deploy/python deploy/tested-runtimes.sh examples/analysis go:client/boincapp internal/tab .ci/{browser,wine.sh}
+check long runtimes "$PYTHON $AGENT" deploy/python deploy/tested-runtimes.sh examples/analysis go:addons/boinc/boincapp addons/site/tab .ci/{browser,wine.sh}
 runtimes() {
   step "pandas, matplotlib, scipy and scikit-learn, from their sources"
   local packages

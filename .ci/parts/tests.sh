@@ -32,17 +32,17 @@ long_tests() {
   tests -run "$(marked 'needsLong(t)' "$@")" "$@" -args -long
 }
 
-check long simulations test:internal/lab/{coordinatortest,trust} examples/scenarios
-simulations() { long_tests ./internal/lab/{coordinatortest,trust}; }
+check long simulations test:lab/{coordinatortest,trust} examples/scenarios
+simulations() { long_tests ./lab/{coordinatortest,trust}; }
 
-check long libraries test:{examples/mnist/tests,internal/lab/volunteers,internal/wasm,publisher/cpython,validation} examples "$SANDBOX"
-libraries() { long_tests ./examples/mnist/tests ./internal/lab/volunteers ./internal/wasm ./publisher/cpython ./validation; }
+check long libraries test:{examples/mnist/tests,lab/volunteers,internal/wasm,publisher/cpython,validation} examples "$SANDBOX"
+libraries() { long_tests ./examples/mnist/tests ./lab/volunteers ./internal/wasm ./publisher/cpython ./validation; }
 
-check long s3 test:storage/s3 "$NODE $HARNESS"
+check long s3 test:addons/s3 "$NODE $HARNESS"
 s3() {
   step "the tests of buckets, against a real S3 server"
   install_tool github.com/versity/versitygw/cmd/versitygw@v1.8.0
   export SHEAF_S3_SERVER=$TOOLS/versitygw
-  tests ./storage/s3 -run .
+  tests ./addons/s3 -run .
   tests ./cmd/sheaf -run 'Bucket|SignedPlaces'
 }

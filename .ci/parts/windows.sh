@@ -14,7 +14,7 @@ start_wine() {
   .ci/wine.sh --setup
 }
 
-wine='.ci/wine.sh .ci/skips-wine.txt internal/lab/wine go.mod'
+wine='.ci/wine.sh .ci/skips-wine.txt lab/wine go.mod'
 # The packages with code or tests for Windows, without their imports.
 for_windows=$(packages_for 'windows*' | sed 's|^\./\(.*\)|:(glob)\1/*.go|' | xargs)
 
@@ -51,7 +51,7 @@ all_tests() {
   wine_tests -short ./...
 }
 
-check long demo --alone "$wine $for_windows $AGENT $PYTHON" internal/lab/demo
+check long demo --alone "$wine $for_windows $AGENT $PYTHON" lab/demo
 demo() {
   start_wine
   step "the demo"
@@ -62,7 +62,7 @@ demo() {
   publisher/python/check-windows.sh "$pc/sheaf.exe"
 }
 
-check long installer --alone "$wine $for_windows $AGENT" deploy/{windows,check-windows.sh} .ci/browser coordinator/site/give.go
+check long installer --alone "$wine $for_windows $AGENT" deploy/{windows,check-windows.sh} .ci/browser addons/site/give.go
 installer() {
   start_wine
   step "from /give to credit, and on to uninstalling"

@@ -10,7 +10,7 @@ import (
 	"unicode"
 
 	"github.com/sheafgrid/sheaf/internal/carbon"
-	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
 // Conditions are when a machine may compute. The zero value sets none: it computes whatever else it does.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/lab/slow"
 )
 
 const (

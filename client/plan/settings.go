@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/carbon"
-	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

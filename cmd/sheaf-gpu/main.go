@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/sheafgrid/sheaf/internal/gpu"
-	"github.com/sheafgrid/sheaf/internal/gpu/cuda"
-	"github.com/sheafgrid/sheaf/internal/gpu/driver"
-	"github.com/sheafgrid/sheaf/internal/gpu/vulkan"
+	"github.com/sheafgrid/sheaf/addons/gpu"
+	"github.com/sheafgrid/sheaf/addons/gpu/cuda"
+	"github.com/sheafgrid/sheaf/addons/gpu/driver"
+	"github.com/sheafgrid/sheaf/addons/gpu/vulkan"
 )
 
 // The main thread has the signal that ends this process with its parent, and CUDA's context belongs to one thread.

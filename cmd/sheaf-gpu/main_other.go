@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/sheafgrid/sheaf/internal/gpu"
+	"github.com/sheafgrid/sheaf/addons/gpu"
 )
 
 func main() {

@@ -1,7 +1,7 @@
 //go:build js
 
 // Sheaf-tab is the volunteer's client, built for a browser. One worker runs it as the agent, and one for each task as
-// the sandbox's child. Package internal/tab has their scripts, and the built program.
+// the sandbox's child. Package addons/site/tab has their scripts, and the built program.
 package main
 
 import (
@@ -18,9 +18,9 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/internal/browser"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/internal/integrity/identity"
+	"github.com/sheafgrid/sheaf/internal/platform/browser"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 )

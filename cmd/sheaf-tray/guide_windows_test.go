@@ -21,11 +21,11 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"golang.org/x/sys/windows"
 
-	"github.com/sheafgrid/sheaf/client/startup"
-	"github.com/sheafgrid/sheaf/client/supervise"
-	"github.com/sheafgrid/sheaf/client/update"
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
-	"github.com/sheafgrid/sheaf/internal/lab/wine"
+	"github.com/sheafgrid/sheaf/addons/desktop/startup"
+	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
+	"github.com/sheafgrid/sheaf/addons/desktop/update"
+	"github.com/sheafgrid/sheaf/lab/freeport"
+	"github.com/sheafgrid/sheaf/lab/wine"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

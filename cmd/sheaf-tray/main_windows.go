@@ -13,10 +13,10 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"github.com/sheafgrid/sheaf/client/startup"
-	"github.com/sheafgrid/sheaf/client/supervise"
-	"github.com/sheafgrid/sheaf/client/tray"
-	"github.com/sheafgrid/sheaf/client/update"
+	"github.com/sheafgrid/sheaf/addons/desktop/startup"
+	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
+	"github.com/sheafgrid/sheaf/addons/desktop/tray"
+	"github.com/sheafgrid/sheaf/addons/desktop/update"
 	"github.com/sheafgrid/sheaf/internal/sandbox/appcontainer"
 )
 

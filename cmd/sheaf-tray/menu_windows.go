@@ -8,8 +8,8 @@ import (
 	"fyne.io/systray"
 	"golang.org/x/sys/windows"
 
-	"github.com/sheafgrid/sheaf/client/supervise"
-	"github.com/sheafgrid/sheaf/client/tray"
+	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
+	"github.com/sheafgrid/sheaf/addons/desktop/tray"
 	"github.com/sheafgrid/sheaf/internal/pace"
 )
 

@@ -9,7 +9,7 @@ import (
 	"fyne.io/systray"
 	"golang.org/x/sys/windows"
 
-	"github.com/sheafgrid/sheaf/client/supervise"
+	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
 )

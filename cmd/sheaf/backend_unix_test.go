@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
-	"github.com/sheafgrid/sheaf/internal/lab/sources"
-	"github.com/sheafgrid/sheaf/internal/userdir"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/lab/slow"
+	"github.com/sheafgrid/sheaf/lab/sources"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
 	"github.com/sheafgrid/sheaf/publisher/local"

@@ -18,16 +18,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/s3"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
-	"github.com/sheafgrid/sheaf/internal/lab/s3test"
-	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
 	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/lab/freeport"
+	"github.com/sheafgrid/sheaf/lab/s3test"
+	"github.com/sheafgrid/sheaf/lab/storagetest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
-	"github.com/sheafgrid/sheaf/storage/s3"
 	"github.com/sheafgrid/sheaf/task"
 )
 

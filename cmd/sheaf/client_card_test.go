@@ -5,8 +5,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/sheafgrid/sheaf/internal/gpu"
-	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
+	"github.com/sheafgrid/sheaf/addons/gpu"
+	"github.com/sheafgrid/sheaf/lab/gputest"
 )
 
 // lavapipe builds sheaf-gpu for a script, and makes Mesa's software GPU the only GPU that the script can see.

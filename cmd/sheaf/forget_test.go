@@ -17,15 +17,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/mirror"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/lab/kernels"
-	"github.com/sheafgrid/sheaf/internal/lab/processes"
-	"github.com/sheafgrid/sheaf/internal/lab/s3test"
-	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
+	"github.com/sheafgrid/sheaf/lab/kernels"
+	"github.com/sheafgrid/sheaf/lab/processes"
+	"github.com/sheafgrid/sheaf/lab/s3test"
+	"github.com/sheafgrid/sheaf/lab/storagetest"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/storage/mirror"
 	"github.com/sheafgrid/sheaf/task"
 )
 

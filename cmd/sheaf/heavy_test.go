@@ -7,7 +7,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
+	"github.com/sheafgrid/sheaf/lab/wasmtest"
 )
 
 // heavy FILE writes a small module that takes a gigabyte to compile: a loop around a switch, with many variables.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/volunteer"
+	"github.com/sheafgrid/sheaf/addons/desktop"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/userdir"
 )
 
 func TestJoinNegative(t *testing.T) {
@@ -52,7 +52,7 @@ func TestAdviceNamesTheClientThatIsMeant(t *testing.T) {
 		{"/my files", "At any time: sheaf client set hours=", "At any time: sheaf client set --data " + terminal.ShellWord("/my files") + " hours="},
 		{"/b", "sudo sheaf client pause --data /c; sheaf client uninstall", "sudo sheaf client pause --data /c; sheaf client uninstall"},
 	} {
-		if got := (&app{Rewrite: volunteer.AimAt(c.data)}).Rewritten(c.text); got != c.want {
+		if got := (&app{Rewrite: desktop.AimAt(c.data)}).Rewritten(c.text); got != c.want {
 			t.Errorf("%q: got %q, want %q", c.data, got, c.want)
 		}
 	}

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/examples"
-	"github.com/sheafgrid/sheaf/internal/lab/histories"
-	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/lab/histories"
+	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 

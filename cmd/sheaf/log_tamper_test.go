@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/coordinator/ledgerlog/audit"
-	"github.com/sheafgrid/sheaf/coordinator/ledgerlog/verify"
-	"github.com/sheafgrid/sheaf/internal/publiclog"
+	"github.com/sheafgrid/sheaf/addons/commons/audit"
+	"github.com/sheafgrid/sheaf/addons/commons/verify"
+	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"

@@ -19,21 +19,21 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/sheafgrid/sheaf/client/boincapp"
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/addons/boinc/boincapp"
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
+	"github.com/sheafgrid/sheaf/addons/commons"
+	"github.com/sheafgrid/sheaf/addons/desktop"
+	"github.com/sheafgrid/sheaf/addons/porting"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/jobs"
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/logs"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/operator"
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/programs"
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/volunteer"
-	"github.com/sheafgrid/sheaf/internal/boinc"
-	"github.com/sheafgrid/sheaf/internal/lab/bench"
-	"github.com/sheafgrid/sheaf/internal/lab/demo"
-	"github.com/sheafgrid/sheaf/internal/lab/simulate"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/platform"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/timerslack"
-	"github.com/sheafgrid/sheaf/internal/userdir"
+	"github.com/sheafgrid/sheaf/lab/bench"
+	"github.com/sheafgrid/sheaf/lab/demo"
+	"github.com/sheafgrid/sheaf/lab/simulate"
 	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -43,19 +43,19 @@ type commands struct {
 	JSON bool `help:"Print machine-readable JSON." name:"json"`
 
 	Coordinator operator.CoordinatorCommand `cmd:"" help:"Run a node of a cluster."`
-	Client      volunteer.Command           `cmd:"" help:"Let this machine compute for science."`
-	Project     programs.ProjectCommand     `cmd:"" help:"Create projects."`
-	App         programs.AppCommand         `cmd:"" help:"Check whether volunteers can run your program, and publish it."`
-	CC          programs.CCCommand          `cmd:"" passthrough:"" help:"Compile C for volunteers' machines."`
-	CXX         programs.CXXCommand         `cmd:"" passthrough:"" help:"Compile C++ for volunteers' machines." name:"c++"`
+	Client      desktop.Command             `cmd:"" help:"Let this machine compute for science."`
+	Project     porting.ProjectCommand      `cmd:"" help:"Create projects."`
+	App         porting.AppCommand          `cmd:"" help:"Check whether volunteers can run your program, and publish it."`
+	CC          porting.CCCommand           `cmd:"" passthrough:"" help:"Compile C for volunteers' machines."`
+	CXX         porting.CXXCommand          `cmd:"" passthrough:"" help:"Compile C++ for volunteers' machines." name:"c++"`
 	Job         jobs.Command                `cmd:"" help:"Submit jobs, watch them, and fetch results."`
-	Example     programs.ExampleCommand     `cmd:"" help:"Write an example job into the current directory."`
-	Import      programs.ImportCommand      `cmd:"" help:"Import a project from another system."`
+	Example     porting.ExampleCommand      `cmd:"" help:"Write an example job into the current directory."`
+	Import      porting.ImportCommand       `cmd:"" help:"Import a project from another system."`
 	Vouch       operator.VouchCommand       `cmd:"" help:"Confirm that you know who owns an account."`
 	Verify      jobs.VerifyCommand          `cmd:"" help:"Check fetched results offline, or recompute a sample of them."`
-	Log         logs.Command                `cmd:"" help:"Read and check the cluster's public log."`
-	Statement   logs.StatementCommand       `cmd:"" help:"Get or check a signed statement of what your machines gave."`
-	Task        programs.TaskCommand        `cmd:"" help:"Try a program in the sandbox that volunteers use."`
+	Log         commons.Command             `cmd:"" help:"Read and check the cluster's public log."`
+	Statement   commons.StatementCommand    `cmd:"" help:"Get or check a signed statement of what your machines gave."`
+	Task        porting.TaskCommand         `cmd:"" help:"Try a program in the sandbox that volunteers use."`
 	Mirror      operator.MirrorCommand      `cmd:"" help:"Run a mirror, which caches programs and inputs near volunteers."`
 	Operator    operator.Command            `cmd:"" help:"Administer a cluster."`
 	Demo        demo.Command                `cmd:"" help:"See a whole cluster at work on this machine, with a cheating volunteer and failing machines."`
@@ -76,11 +76,11 @@ func main() {
 	local.Init()
 	cli.Version, cli.ReleaseKey, cli.ReleaseFrom = cmp.Or(version, cli.Version), releaseKey, releaseFrom
 	if isBusy(os.Args[1:]) {
-		timerslack.Widen()
+		platform.WidenTimerSlack()
 	}
 	ctx, stop := rootContext()
 	defer stop()
-	ctx = volunteer.Managed(ctx)
+	ctx = desktop.Managed(ctx)
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
@@ -135,7 +135,7 @@ func newParser(grammar any, stdout, stderr io.Writer, exit func(code int), overr
 		kong.Exit(exit), kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 		kong.NamedMapper("bytes", kong.MapperFunc(readBytes)), kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(readTime)),
 		kong.TypeMapper(reflect.TypeFor[task.Key](), kong.MapperFunc(readKey)),
-		kong.Vars{"dataHome": userdir.Data(), "clientHere": volunteer.DefaultData(), "accountFile": userdir.AccountFile(), "engines": programs.EngineNames(), "kernels": strings.Join(bench.SandboxParts(), ", ")},
+		kong.Vars{"dataHome": userdir.Data(), "clientHere": desktop.DefaultData(), "accountFile": userdir.AccountFile(), "engines": porting.EngineNames(), "kernels": strings.Join(bench.SandboxParts(), ", ")},
 	}, overrides...)...)
 	if err == nil {
 		explain(parser.Model.Node)
@@ -161,7 +161,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 
 // dispatch parses a command line, runs its command, and reports any error.
 func dispatch(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	if len(args) > 0 && args[0] == boinc.Command {
+	if len(args) > 0 && args[0] == formats.Command {
 		return boincapp.Main(ctx, args[1:], stderr)
 	}
 	if _, err := (sandbox.Runner{}).MatrixKernels(); err != nil { // else each task would fail by itself
@@ -191,7 +191,7 @@ func dispatch(ctx context.Context, args []string, stdin io.Reader, stdout, stder
 		a.JSON = i >= 0 && !slices.Contains(args[:i], "--")
 		return cli.Report(a, terminal.Usagef("%w%s (see %s --help)", err, meant(err), commandOf(err)))
 	}
-	a.Rewrite = volunteer.AimAt(clientMeant(parsed))
+	a.Rewrite = desktop.AimAt(clientMeant(parsed))
 	err = parsed.Run(a)
 	if name, ok := errors.AsType[cli.ShowHelp](err); ok {
 		err = (&helpCommand{Command: []string{string(name)}}).Run(a)

@@ -23,20 +23,20 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/sheafgrid/sheaf/client/control"
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/volunteer"
+	"github.com/sheafgrid/sheaf/addons/desktop"
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
-	"github.com/sheafgrid/sheaf/internal/lab/certtest"
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
-	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
-	"github.com/sheafgrid/sheaf/internal/lab/sources"
-	"github.com/sheafgrid/sheaf/internal/lab/system"
-	"github.com/sheafgrid/sheaf/internal/lab/wine"
-	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/native"
+	"github.com/sheafgrid/sheaf/lab/certtest"
+	"github.com/sheafgrid/sheaf/lab/freeport"
+	"github.com/sheafgrid/sheaf/lab/gputest"
+	"github.com/sheafgrid/sheaf/lab/imagetest"
+	"github.com/sheafgrid/sheaf/lab/slow"
+	"github.com/sheafgrid/sheaf/lab/sources"
+	"github.com/sheafgrid/sheaf/lab/system"
+	"github.com/sheafgrid/sheaf/lab/wine"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/task"
@@ -66,7 +66,7 @@ func TestMain(m *testing.M) {
 			ctx, stop := rootContext()
 			defer stop()
 			go watchForInterrupt(stop)
-			os.Exit(run(volunteer.Managed(ctx), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+			os.Exit(run(desktop.Managed(ctx), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 		},
 		withClock: coordinatorWithClock,
 	})

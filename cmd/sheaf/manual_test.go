@@ -34,7 +34,7 @@ func TestReferenceHasEveryVariable(t *testing.T) {
 	}
 	variable, repository := regexp.MustCompile(`"SHEAF_([A-Z0-9_]+)"`), os.DirFS("../..")
 	err = fs.WalkDir(repository, ".", func(path string, _ fs.DirEntry, err error) error {
-		if slices.Contains([]string{".ci", "examples", "internal/lab", "publisher/python/tests"}, path) {
+		if slices.Contains([]string{".ci", "examples", "lab", "publisher/python/tests"}, path) {
 			return fs.SkipDir
 		}
 		if ext := filepath.Ext(path); err != nil || ext != ".go" && ext != ".py" || strings.HasSuffix(path, "_test.go") {

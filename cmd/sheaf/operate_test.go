@@ -19,11 +19,11 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/coordinator/backup"
-	"github.com/sheafgrid/sheaf/internal/identity"
-	"github.com/sheafgrid/sheaf/internal/lab/bench"
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
-	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/lab/bench"
+	"github.com/sheafgrid/sheaf/lab/freeport"
+	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
 )

@@ -16,9 +16,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
-	"github.com/sheafgrid/sheaf/internal/lab/processes"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/lab/freeport"
+	"github.com/sheafgrid/sheaf/lab/processes"
 )
 
 // TestReaderEnds: who reads what a command says ends, as log collectors do, and log rotation sends

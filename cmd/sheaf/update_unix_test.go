@@ -18,10 +18,10 @@ import (
 
 	"aead.dev/minisign"
 
-	"github.com/sheafgrid/sheaf/client/control"
-	"github.com/sheafgrid/sheaf/client/update"
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/addons/desktop/update"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
+	"github.com/sheafgrid/sheaf/lab/freeport"
 	"github.com/sheafgrid/sheaf/task"
 )
 

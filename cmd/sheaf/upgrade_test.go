@@ -17,9 +17,9 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/examples"
-	"github.com/sheafgrid/sheaf/internal/lab/bench"
-	"github.com/sheafgrid/sheaf/internal/lab/kernels"
-	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/lab/bench"
+	"github.com/sheafgrid/sheaf/lab/kernels"
+	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/ledgerlog/verify"
+	"github.com/sheafgrid/sheaf/addons/commons/verify"
 	"github.com/sheafgrid/sheaf/examples"
-	"github.com/sheafgrid/sheaf/internal/identity"
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
-	"github.com/sheafgrid/sheaf/internal/lab/processes"
+	"github.com/sheafgrid/sheaf/internal/integrity/identity"
+	"github.com/sheafgrid/sheaf/lab/freeport"
+	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

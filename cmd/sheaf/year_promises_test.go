@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/coordinator/ledgerlog/verify"
+	"github.com/sheafgrid/sheaf/addons/commons/verify"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

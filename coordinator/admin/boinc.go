@@ -8,8 +8,8 @@ import (
 	"io"
 	"path/filepath"
 
-	"github.com/sheafgrid/sheaf/internal/boinc"
-	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
+	"github.com/sheafgrid/sheaf/addons/site/download"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -18,17 +18,17 @@ import (
 )
 
 // BOINCApplication returns the application that the cluster serves, or nil.
-func (c *Client) BOINCApplication(ctx context.Context) (*boinc.Application, error) {
+func (c *Client) BOINCApplication(ctx context.Context) (*formats.Application, error) {
 	v, err := account.Get[protocol.BOINCApplication](ctx, c.Account, protocol.PathBOINC)
 	if err != nil || v.List == "" {
 		return nil, err
 	}
-	return boinc.DecodeList([]byte(v.List))
+	return formats.DecodeList([]byte(v.List))
 }
 
 // BOINCPrograms reads the programs to sign from a release directory, or reads the running program if release is empty.
 // version is the running program's version.
-func BOINCPrograms(ctx context.Context, release, version string) (programs []boinc.Program, err error) {
+func BOINCPrograms(ctx context.Context, release, version string) (programs []formats.Program, err error) {
 	offer, err := openRelease(ctx, release, version)
 	if err != nil {
 		return nil, err
@@ -39,19 +39,19 @@ func BOINCPrograms(ctx context.Context, release, version string) (programs []boi
 		return nil, err
 	}
 	for _, f := range catalog.Files {
-		platform := boinc.PlatformOf(task.Platform{OS: f.OS, Arch: f.Arch})
+		platform := formats.PlatformOf(task.Platform{OS: f.OS, Arch: f.Arch})
 		content, ok := offer.Open(f.Name)
 		if !ok || f.Kind != download.Program || platform == "" {
 			continue
 		}
-		p := boinc.Program{Platform: platform, Sheaf: version, Meter: wasm.NewestMeter, Bytes: make([]byte, content.Size())}
+		p := formats.Program{Platform: platform, Sheaf: version, Meter: wasm.NewestMeter, Bytes: make([]byte, content.Size())}
 		if _, err := io.ReadFull(content, p.Bytes); err != nil {
 			return nil, err
 		}
 		if task.Sum(p.Bytes) != f.SHA256 {
 			return nil, fmt.Errorf("%s changed while it was being read; run the command again", f.Name)
 		}
-		if !bytes.Contains(p.Bytes, []byte(boinc.Command)) {
+		if !bytes.Contains(p.Bytes, []byte(formats.Command)) {
 			return nil, fmt.Errorf("%s is too old to run under BOINC; sign a newer release", f.Name)
 		}
 		programs = append(programs, p)

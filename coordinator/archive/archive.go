@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/sheafgrid/sheaf/coordinator/internal/lru"
+	"github.com/sheafgrid/sheaf/coordinator/lru"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"

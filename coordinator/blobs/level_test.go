@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
-	"github.com/sheafgrid/sheaf/internal/lab/faulty"
+	"github.com/sheafgrid/sheaf/lab/faulty"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/dir"
 	"github.com/sheafgrid/sheaf/storage/folder"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/memory"
+	"github.com/sheafgrid/sheaf/lab/memory"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
-	"github.com/sheafgrid/sheaf/internal/lab/faulty"
-	"github.com/sheafgrid/sheaf/internal/lab/memory"
+	"github.com/sheafgrid/sheaf/lab/faulty"
+	"github.com/sheafgrid/sheaf/lab/memory"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )

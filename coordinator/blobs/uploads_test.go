@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
-	"github.com/sheafgrid/sheaf/internal/lab/faulty"
+	"github.com/sheafgrid/sheaf/lab/faulty"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )

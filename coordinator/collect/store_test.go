@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/collect"
-	"github.com/sheafgrid/sheaf/internal/lab/memory"
-	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
+	"github.com/sheafgrid/sheaf/lab/memory"
+	"github.com/sheafgrid/sheaf/lab/storagetest"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/lab/slow"
 )
 
 // logFileOf is the one file of a small log.

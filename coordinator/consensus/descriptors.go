@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/sheafgrid/sheaf/internal/diskwatch"
+	"github.com/sheafgrid/sheaf/coordinator/internal/diskwatch"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/storage"
 )

@@ -5,7 +5,7 @@ package consensus_test
 import (
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/nofile"
+	"github.com/sheafgrid/sheaf/lab/nofile"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )

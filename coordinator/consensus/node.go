@@ -30,11 +30,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/sheafgrid/sheaf/coordinator/internal/diskwatch"
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/diskwatch"
-	"github.com/sheafgrid/sheaf/internal/halt"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/planted"
+	"github.com/sheafgrid/sheaf/internal/platform/halt"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

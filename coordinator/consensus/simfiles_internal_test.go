@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/sheafgrid/sheaf/internal/lab/simdisk"
+	"github.com/sheafgrid/sheaf/lab/simdisk"
 )
 
 // simFiles is a node's folder on a simulated disk: the log's files in "log",

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/halt"
+	"github.com/sheafgrid/sheaf/internal/platform/halt"
 )
 
 // A stall is measured in ticks that the watchdog itself has seen, not in wall time. A process that was stopped, or got

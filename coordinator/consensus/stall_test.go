@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
-	"github.com/sheafgrid/sheaf/internal/halt"
+	"github.com/sheafgrid/sheaf/internal/platform/halt"
 	"github.com/sheafgrid/sheaf/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/lab/slow"
 )
 
 // Each truncation leaves a segment of the log open until a snapshot drops it, however small the log is.

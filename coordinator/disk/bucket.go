@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/s3"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/storage/s3"
 	"github.com/sheafgrid/sheaf/storage/segments"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/disk"
-	"github.com/sheafgrid/sheaf/internal/lab/nofile"
+	"github.com/sheafgrid/sheaf/lab/nofile"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )

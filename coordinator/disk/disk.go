@@ -18,11 +18,12 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/s3"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/collect"
+	"github.com/sheafgrid/sheaf/coordinator/internal/diskwatch"
 	"github.com/sheafgrid/sheaf/coordinator/scrub"
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/diskwatch"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -30,7 +31,6 @@ import (
 	"github.com/sheafgrid/sheaf/storage/dir"
 	"github.com/sheafgrid/sheaf/storage/partial"
 	"github.com/sheafgrid/sheaf/storage/reserve"
-	"github.com/sheafgrid/sheaf/storage/s3"
 	"github.com/sheafgrid/sheaf/task"
 )
 

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/sheafgrid/sheaf/coordinator/collect"
-	"github.com/sheafgrid/sheaf/internal/diskwatch"
+	"github.com/sheafgrid/sheaf/coordinator/internal/diskwatch"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/reserve"
 )

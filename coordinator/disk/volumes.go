@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/internal/diskwatch"
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/diskwatch"
 )
 
 // volumesSince is the first cluster version whose programs read volumes. Until the cluster has it, an operator can go

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/disk"
-	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
+	"github.com/sheafgrid/sheaf/lab/storagetest"
 	"github.com/sheafgrid/sheaf/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/sheafgrid/sheaf/internal/diskwatch"
+	"github.com/sheafgrid/sheaf/coordinator/internal/diskwatch"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"

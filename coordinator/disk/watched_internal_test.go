@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/diskwatch"
-	"github.com/sheafgrid/sheaf/internal/lab/faulty"
-	"github.com/sheafgrid/sheaf/internal/lab/memory"
+	"github.com/sheafgrid/sheaf/coordinator/internal/diskwatch"
+	"github.com/sheafgrid/sheaf/lab/faulty"
+	"github.com/sheafgrid/sheaf/lab/memory"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
-	"github.com/sheafgrid/sheaf/coordinator/internal/lru"
+	"github.com/sheafgrid/sheaf/coordinator/lru"
 	"github.com/sheafgrid/sheaf/coordinator/schedule"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"

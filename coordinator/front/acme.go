@@ -16,7 +16,7 @@ import (
 	"golang.org/x/crypto/acme"
 	"golang.org/x/crypto/acme/autocert"
 
-	"github.com/sheafgrid/sheaf/internal/gate"
+	"github.com/sheafgrid/sheaf/coordinator/gate"
 	"github.com/sheafgrid/sheaf/internal/pace"
 )
 

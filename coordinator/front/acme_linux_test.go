@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/front"
-	"github.com/sheafgrid/sheaf/internal/lab/freeport"
+	"github.com/sheafgrid/sheaf/lab/freeport"
 )
 
 var pebble = flag.String("pebble", "", "directory with the programs pebble and pebble-challtestsrv, Let's Encrypt's test servers")

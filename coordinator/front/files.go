@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/textfile"
+	"github.com/sheafgrid/sheaf/internal/text/textfile"
 	"github.com/sheafgrid/sheaf/task"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
-	"github.com/sheafgrid/sheaf/internal/lab/certtest"
+	"github.com/sheafgrid/sheaf/lab/certtest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

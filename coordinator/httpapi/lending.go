@@ -4,10 +4,10 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/commons/statement"
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
-	"github.com/sheafgrid/sheaf/internal/statement"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
-	"github.com/sheafgrid/sheaf/internal/publiclog"
+	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 )
 
 // Whatever stands in the place of a file of a log, it is refused, unless it is the file.

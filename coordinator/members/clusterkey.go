@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/sheafgrid/sheaf/coordinator/peers"
-	"github.com/sheafgrid/sheaf/internal/textfile"
+	"github.com/sheafgrid/sheaf/internal/text/textfile"
 )
 
 // ClusterKeyFile is the file of a data folder with the key of the authority that clients know the cluster by. The node

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/gate"
 	"github.com/sheafgrid/sheaf/coordinator/uplink"
-	"github.com/sheafgrid/sheaf/internal/gate"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

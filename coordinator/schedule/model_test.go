@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/pinned"
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/lab/slow"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 )

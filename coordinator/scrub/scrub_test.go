@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/scrub"
-	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
+	"github.com/sheafgrid/sheaf/lab/storagetest"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/dir"
 	"github.com/sheafgrid/sheaf/task"

@@ -1,7 +1,7 @@
 package state_test
 
 import (
-	"github.com/sheafgrid/sheaf/coordinator/ledgerlog/audit"
+	"github.com/sheafgrid/sheaf/addons/commons/audit"
 )
 
 // audited: whatever a cluster goes through, its public log says nothing that cannot be.

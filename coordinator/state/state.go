@@ -16,7 +16,7 @@
 //
 // The parts of a State own their tables, and the maps and sets by which they find records: those follow from the
 // tables, are built anew by Restore, and are no part of the digest. Any part may read another part, but only a part's
-// own methods write its tables, records and indexes; internal/lab/ownercheck enforces that. The Cluster record is shared
+// own methods write its tables, records and indexes; lab/ownercheck enforces that. The Cluster record is shared
 // by all parts. To see what a command does, start at the apply method beside its fields.
 //
 // Apply and Freeze must not run at the same time as anything else on a State. Everything that only reads may run

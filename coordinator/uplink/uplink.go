@@ -26,9 +26,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/metrics"
+	"github.com/sheafgrid/sheaf/coordinator/internal/metrics"
 	"github.com/sheafgrid/sheaf/internal/pace"
-	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
 // roundTime is the shortest time between two measurements.

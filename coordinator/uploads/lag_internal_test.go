@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/lab/fakenode"
-	"github.com/sheafgrid/sheaf/internal/lab/memory"
+	"github.com/sheafgrid/sheaf/lab/fakenode"
+	"github.com/sheafgrid/sheaf/lab/memory"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/lab/fakenode"
+	"github.com/sheafgrid/sheaf/lab/fakenode"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

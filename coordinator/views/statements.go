@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/commons/statement"
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/internal/statement"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -1,5 +1,5 @@
 // Command release signs a release: the manifest by which clients update themselves, which it writes (see
-// client/update), and SHA256SUMS, by which people check what they downloaded. deploy/release.sh runs it.
+// addons/desktop/update), and SHA256SUMS, by which people check what they downloaded. deploy/release.sh runs it.
 //
 //	go run ./deploy/release -new-key release.key              once; keep the file to yourself
 //	go run ./deploy/release -key release.key 0.2.0 dist       programs are dist/sheaf-OS-ARCH
@@ -18,10 +18,10 @@ import (
 	"aead.dev/minisign"
 	"golang.org/x/term"
 
-	"github.com/sheafgrid/sheaf/client/update"
-	"github.com/sheafgrid/sheaf/internal/download"
+	"github.com/sheafgrid/sheaf/addons/desktop/update"
+	"github.com/sheafgrid/sheaf/addons/site/download"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/hashing"
+	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 

@@ -55,7 +55,7 @@ changes=(-q "UPDATE InstallExecuteSequence SET Condition = 'NOT Installed OR REI
 # installer's service.
 changes+=(-q "UPDATE Component SET Condition = 'ATLOGIN OR NOT OLDER' WHERE Component = 'Login'"
   -q "UPDATE Property SET Value = 'OLDER;NEWER;ATLOGIN' WHERE Property = 'SecureCustomProperties'")
-# Uninstalling removes what self-updates leave behind (client/update). Wine ignores wildcards, so most names are spelled out.
+# Uninstalling removes what self-updates leave behind (addons/desktop/update). Wine ignores wildcards, so most names are spelled out.
 leftovers=(sheaf{,-tray}.{old,new}.exe python.{old,new}.wasm {sheaf,python}-licenses.txt.{old,new} .sheaf.exe.lock '*.old.*')
 for i in "${!leftovers[@]}"; do
   changes+=(-q "INSERT INTO RemoveFile (FileKey, Component_, FileName, DirProperty, InstallMode) \

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/quantity"
-	"github.com/sheafgrid/sheaf/internal/textfile"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/internal/text/textfile"
 )
 
 // ErrAnswer is wrapped by every refusal of what a source said.

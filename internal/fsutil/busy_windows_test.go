@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/lab/wine"
+	"github.com/sheafgrid/sheaf/lab/wine"
 )
 
 // scanned creates a file and keeps it open, as a virus scanner does.

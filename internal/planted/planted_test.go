@@ -31,15 +31,15 @@ var catches = []struct {
 	{planted.DropDirectorySync, "storage/dir", "TestPowerCutAtEveryStep", `an acknowledged blob of \d+ bytes is gone`, all},
 	{planted.DropSnapshotDirSync, "coordinator/consensus", "TestPowerCutAtEveryStep", `R1: the (newest )?snapshot|there is no snapshot, and the log begins`, all},
 	{planted.SkipDuplicateCheck, "coordinator/state", "TestR2NumberedRequests", `R2: `, nil},
-	{planted.SkipDuplicateCheck, "internal/lab/histories", "TestLinearizable/none", `R2: request|not linearizable`, histories},
-	{planted.DoubleCredit, "internal/lab/histories", "TestLinearizable/none", `C1: |not linearizable`, histories},
-	{planted.StaleRead, "internal/lab/histories", "TestLinearizable/leader_alone", `not linearizable`, histories},
+	{planted.SkipDuplicateCheck, "lab/histories", "TestLinearizable/none", `R2: request|not linearizable`, histories},
+	{planted.DoubleCredit, "lab/histories", "TestLinearizable/none", `C1: |not linearizable`, histories},
+	{planted.StaleRead, "lab/histories", "TestLinearizable/leader_alone", `not linearizable`, histories},
 	{planted.LeaderClockAhead, "coordinator/consensus", "TestR5TimeGoesOnAcrossLeaders", `R5: 3 s passed`, nil},
-	{planted.LeaderClockAhead, "internal/lab/histories", "TestLinearizable/leader_crashes", `R5: cluster time|not linearizable`, histories},
+	{planted.LeaderClockAhead, "lab/histories", "TestLinearizable/leader_crashes", `R5: cluster time|not linearizable`, histories},
 	{planted.MapOrder, "coordinator/state", "TestInvariantsHoldUnderChaos", `R3: `, all},
-	{planted.SealBeforeMajority, "internal/lab/coordinatortest", "TestSealWaitsForTheMajority", `R1: \d+ tasks are sealed`, nil},
+	{planted.SealBeforeMajority, "lab/coordinatortest", "TestSealWaitsForTheMajority", `R1: \d+ tasks are sealed`, nil},
 	{planted.UnboundedCopies, "coordinator/blobs", "TestSickPeerIsLeftBehindAndCatchesUp", `unbounded copies: \d+ connections`, nil},
-	{planted.RemoveBeforeCopied, "internal/lab/coordinatortest", "TestR1RemovalCopiesFirst", `R1: blob \w+ \(output: \w+\) is on 1 of 2 voters`, nil},
+	{planted.RemoveBeforeCopied, "lab/coordinatortest", "TestR1RemovalCopiesFirst", `R1: blob \w+ \(output: \w+\) is on 1 of 2 voters`, nil},
 }
 
 // all lets a test try every step and every random log, as CI does.

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/task"
 )
 

@@ -4,7 +4,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/internal/inputarchive"
+	"github.com/sheafgrid/sheaf/internal/sandbox/inputarchive"
 	"github.com/sheafgrid/sheaf/internal/sandbox/wasi"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/lab/wasmtest"
 )
 
 var arm64 = flag.Bool("arm64", false, "also run programs on an emulated arm64, which takes a minute")

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/gpu"
-	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
+	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/lab/gputest"
+	"github.com/sheafgrid/sheaf/lab/slow"
 )
 
 // products runs testdata/card.c: two products of each type, each of four blocks.

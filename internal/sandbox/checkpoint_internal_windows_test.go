@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/lab/wine"
+	"github.com/sheafgrid/sheaf/lab/wine"
 )
 
 func keeperWithState(t *testing.T) *keeper {

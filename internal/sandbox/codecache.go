@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sys/cpu"
 
-	"github.com/sheafgrid/sheaf/internal/cachedir"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -178,5 +178,5 @@ func (c *CodeCache) drop(key string) { _ = os.Remove(filepath.Join(c.dir, key)) 
 
 // evict drops the files used longest ago until the rest fits, what a process that was killed left unfinished included.
 func (c *CodeCache) evict() {
-	cachedir.Prune(c.dir, "*", c.limit.Load(), math.MinInt64)
+	userdir.Prune(c.dir, "*", c.limit.Load(), math.MinInt64)
 }

@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
+	"github.com/sheafgrid/sheaf/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/task"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// What internal/tab/assets/engine.js offers. Where a function reports false, engineError says why.
+// What addons/site/tab/assets/engine.js offers. Where a function reports false, engineError says why.
 
 //go:wasmimport engine offer
 func engineOffer(index uint32, module, name, params string, words unsafe.Pointer)

@@ -19,13 +19,13 @@ import (
 	"github.com/klauspost/cpuid/v2"
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/addons/containers/container"
+	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/image"
-	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
-	"github.com/sheafgrid/sheaf/internal/sandbox/container"
 	"github.com/sheafgrid/sheaf/internal/sandbox/seccomp"
+	"github.com/sheafgrid/sheaf/lab/imagetest"
+	"github.com/sheafgrid/sheaf/lab/slow"
 	"github.com/sheafgrid/sheaf/task"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
+	"github.com/sheafgrid/sheaf/lab/wasmtest"
 )
 
 // operands are sixteen bytes each, of which every instruction takes as many as

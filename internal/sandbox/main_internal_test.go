@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
-	"github.com/sheafgrid/sheaf/internal/lab/tabtest"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/lab/gputest"
+	"github.com/sheafgrid/sheaf/lab/tabtest"
 	"github.com/sheafgrid/sheaf/task"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/klauspost/cpuid/v2"
 
-	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/native"
 	"github.com/sheafgrid/sheaf/task"
 )
 

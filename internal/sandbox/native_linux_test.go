@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
-	"github.com/sheafgrid/sheaf/internal/lab/system"
-	"github.com/sheafgrid/sheaf/internal/native"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/native"
+	"github.com/sheafgrid/sheaf/lab/slow"
+	"github.com/sheafgrid/sheaf/lab/system"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -34,7 +34,7 @@ var nativeGuest = sync.OnceValues(func() ([]byte, error) {
 	}
 	defer os.RemoveAll(dir)
 	path := filepath.Join(dir, "guest")
-	const source = "../../internal/lab/wasmtest/testdata/native"
+	const source = "../../lab/wasmtest/testdata/native"
 	if _, err := os.ReadDir(source); err != nil { // for Go's test cache; see package sources
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/sheafgrid/sheaf/internal/sandbox/container"
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 )
 
 // attempt is one thing that such code tries.

@@ -17,9 +17,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/gpu"
+	"github.com/sheafgrid/sheaf/addons/containers/container"
+	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
-	"github.com/sheafgrid/sheaf/internal/sandbox/container"
 )
 
 // ChildMain is the child's side: what Runner.Command runs calls it with its standard input and output, and exits with

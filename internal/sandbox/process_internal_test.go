@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/lab/wine"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/lab/wine"
 	"github.com/sheafgrid/sheaf/task"
 )
 

@@ -8,14 +8,14 @@ import (
 	"syscall/js"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/browser"
+	"github.com/sheafgrid/sheaf/internal/platform/browser"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 
 // ErrSilent means that a worker was ended because it gave no sign of life. It wraps ErrUnfit: the program is not to blame.
 var ErrSilent = fmt.Errorf("%w: its worker stopped responding", ErrUnfit)
 
-// process is a worker that runs a program: a Child of internal/tab/assets/children.js.
+// process is a worker that runs a program: a Child of addons/site/tab/assets/children.js.
 type process struct {
 	requests io.Writer
 	replies  io.Reader

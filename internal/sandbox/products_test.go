@@ -13,12 +13,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/gpu"
-	"github.com/sheafgrid/sheaf/internal/gpu/gputest"
-	"github.com/sheafgrid/sheaf/internal/lab/kernels"
+	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/matrix"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/lab/gputest"
+	"github.com/sheafgrid/sheaf/lab/kernels"
 	"github.com/sheafgrid/sheaf/task"
 )
 

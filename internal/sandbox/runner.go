@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/internal/gpu"
+	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 

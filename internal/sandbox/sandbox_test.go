@@ -288,7 +288,7 @@ func TestGoProgram(t *testing.T) {
 	needsLong(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "hello.wasm")
-	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", path, "../../internal/lab/wasmtest/testdata/gohello")
+	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", path, "../../lab/wasmtest/testdata/gohello")
 	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

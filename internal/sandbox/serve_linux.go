@@ -6,8 +6,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/sheafgrid/sheaf/internal/inputarchive"
-	"github.com/sheafgrid/sheaf/internal/sandbox/container"
+	"github.com/sheafgrid/sheaf/addons/containers/container"
+	"github.com/sheafgrid/sheaf/internal/sandbox/inputarchive"
 	"github.com/sheafgrid/sheaf/task"
 )
 

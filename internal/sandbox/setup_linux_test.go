@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/inputarchive"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/inputarchive"
 	"github.com/sheafgrid/sheaf/task"
 )
 

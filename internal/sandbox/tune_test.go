@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
+	"github.com/sheafgrid/sheaf/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/task"
 )
 

@@ -8,10 +8,10 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
-	w "github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/lab/slow"
+	w "github.com/sheafgrid/sheaf/lab/wasmtest"
 )
 
 // largeProgram has 8 MiB of code, of which three units run. The last grows the memory, and exits with its size.

@@ -19,12 +19,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
-	"github.com/sheafgrid/sheaf/internal/lab/system"
-	"github.com/sheafgrid/sheaf/internal/native"
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
-	"github.com/sheafgrid/sheaf/internal/sandbox/container"
+	"github.com/sheafgrid/sheaf/internal/sandbox/native"
+	"github.com/sheafgrid/sheaf/lab/imagetest"
+	"github.com/sheafgrid/sheaf/lab/slow"
+	"github.com/sheafgrid/sheaf/lab/system"
 	"github.com/sheafgrid/sheaf/task"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 
-// What internal/tab/assets/task.js offers. These calls block the worker: nothing else has to go on meanwhile.
+// What addons/site/tab/assets/task.js offers. These calls block the worker: nothing else has to go on meanwhile.
 
 //go:wasmimport worker read
 func readParent(to unsafe.Pointer, most uint32) uint32

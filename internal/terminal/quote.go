@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/internal/lazyregexp"
+	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 )
 
 var (

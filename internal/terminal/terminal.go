@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
 // The exit codes of every command.

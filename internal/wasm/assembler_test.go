@@ -1,6 +1,6 @@
 package wasm_test
 
-import "github.com/sheafgrid/sheaf/internal/lab/wasmtest"
+import "github.com/sheafgrid/sheaf/lab/wasmtest"
 
 // assembler builds a module by hand. The tests here write so much code that
 // they have short names for it.

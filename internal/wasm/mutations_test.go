@@ -9,9 +9,9 @@ import (
 
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 
-	"github.com/sheafgrid/sheaf/internal/lab/slow"
-	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/lab/slow"
+	"github.com/sheafgrid/sheaf/lab/wasmtest"
 )
 
 var mutatedPrograms = flag.Int("mutations", 16, "how many mutated programs are compared before and after rewriting")

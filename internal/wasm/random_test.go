@@ -8,7 +8,7 @@ import (
 
 	"github.com/tetratelabs/wazero"
 
-	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
+	"github.com/sheafgrid/sheaf/lab/wasmtest"
 )
 
 // randomProgram exports five random functions, as f0 to f4.

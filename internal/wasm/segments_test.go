@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/lab/wasmtest"
 )
 
 // Engines differ in what they do with elements that do not fit, and with

@@ -5,9 +5,9 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/kernels"
-	"github.com/sheafgrid/sheaf/internal/lab/wasmtest"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/lab/kernels"
+	"github.com/sheafgrid/sheaf/lab/wasmtest"
 )
 
 func TestSplitData(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/sheafgrid/sheaf/internal/publiclog"
+	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/sheafgrid/sheaf/internal/image"
+	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher"

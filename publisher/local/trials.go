@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/cachedir"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -29,7 +29,7 @@ func remembered(dir string, try publisher.TryTask) publisher.TryTask {
 		stored, _ := fsutil.ReadSmall(ctx, path, maxTrialBytes) // a missing or damaged trial is repeated
 		err = json.Unmarshal(stored, &trial)
 		if err == nil {
-			cachedir.Touch(path)
+			userdir.Touch(path)
 			return trial, nil
 		}
 		trial, err = try(ctx, plan)
@@ -37,7 +37,7 @@ func remembered(dir string, try publisher.TryTask) publisher.TryTask {
 			return trial, err
 		}
 		stored, err = json.Marshal(trial)
-		cachedir.Prune(dir, "*", 0, trialLifetime)
+		userdir.Prune(dir, "*", 0, trialLifetime)
 		_ = os.MkdirAll(dir, 0o700)
 		_ = os.WriteFile(path, stored, 0o600) // at worst, the next run measures again
 		return trial, err

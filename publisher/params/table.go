@@ -10,9 +10,9 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/sheafgrid/sheaf/internal/lazyregexp"
-	"github.com/sheafgrid/sheaf/internal/quantity"
-	"github.com/sheafgrid/sheaf/internal/textfile"
+	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/internal/text/textfile"
 	"github.com/sheafgrid/sheaf/task"
 )
 

@@ -65,7 +65,7 @@ Requires-Dist: pandas; extra == "pandas"
 
 def source_version() -> str:
     """What the program calls itself where no release has named it."""
-    sources = (ROOT / "cmd/sheaf/internal/cli/version.go").read_bytes()
+    sources = (ROOT / "cmd/sheaf/cli/version.go").read_bytes()
     return str(re.findall(r'^var Version = "(.+)"', sources.decode(), re.MULTILINE)[0])
 
 

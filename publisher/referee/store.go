@@ -12,10 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/cachedir"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/hashing"
-	"github.com/sheafgrid/sheaf/internal/userdir"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
@@ -87,7 +86,7 @@ func (s *store) fetch(ctx context.Context, d task.Digest, limit int64) (io.ReadC
 	if err != nil {
 		return nil, fmt.Errorf("%w (%s)", err, d.Short())
 	}
-	cachedir.Touch(storePath(d))
+	userdir.Touch(storePath(d))
 	return os.Open(storePath(d))
 }
 
@@ -154,6 +153,6 @@ func prune() {
 		return
 	}
 	_ = os.WriteFile(stamp, nil, 0o600) // at worst, the next command looks again
-	cachedir.Prune(userdir.Work("samples"), "*", cacheSize, 24*time.Hour)
-	cachedir.Prune(recordDir(), "*", 0, recordLifetime)
+	userdir.Prune(userdir.Work("samples"), "*", cacheSize, 24*time.Hour)
+	userdir.Prune(recordDir(), "*", 0, recordLifetime)
 }

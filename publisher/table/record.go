@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/sheafgrid/sheaf/internal/lazyregexp"
+	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 )
 
 const (

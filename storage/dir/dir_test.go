@@ -3,7 +3,7 @@ package dir_test
 import (
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
+	"github.com/sheafgrid/sheaf/lab/storagetest"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/dir"
 )

@@ -3,7 +3,7 @@ package dir
 import (
 	"math/rand/v2"
 
-	"github.com/sheafgrid/sheaf/internal/lab/simdisk"
+	"github.com/sheafgrid/sheaf/lab/simdisk"
 )
 
 // simDisk is a simulated disk as a store sees it.

@@ -3,7 +3,7 @@ package segments
 import (
 	"math/rand/v2"
 
-	"github.com/sheafgrid/sheaf/internal/lab/simdisk"
+	"github.com/sheafgrid/sheaf/lab/simdisk"
 )
 
 // simDisk is a simulated disk with segments.

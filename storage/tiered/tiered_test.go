@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/lab/memory"
-	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
+	"github.com/sheafgrid/sheaf/lab/memory"
+	"github.com/sheafgrid/sheaf/lab/storagetest"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/segments"
 	"github.com/sheafgrid/sheaf/storage/tiered"

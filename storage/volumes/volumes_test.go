@@ -12,8 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/sheafgrid/sheaf/internal/lab/simdisk"
-	"github.com/sheafgrid/sheaf/internal/lab/storagetest"
+	"github.com/sheafgrid/sheaf/lab/simdisk"
+	"github.com/sheafgrid/sheaf/lab/storagetest"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/folder"
 	"github.com/sheafgrid/sheaf/task"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall/js"
 
-	"github.com/sheafgrid/sheaf/internal/browser"
+	"github.com/sheafgrid/sheaf/internal/platform/browser"
 )
 
 // Header has one value for each name, however that is spelled.

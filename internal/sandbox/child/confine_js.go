@@ -18,7 +18,7 @@ func (Isolation) Probe(io.Writer) bool { return false }
 // CPUTime returns how long the worker has been busy, which is the closest measure that a browser offers.
 func CPUTime() time.Duration { return time.Duration(busyMillis() * float64(time.Millisecond)) }
 
-// busyMillis is provided by internal/tab/assets/task.js.
+// busyMillis is provided by addons/site/tab/assets/task.js.
 //
 //go:wasmimport worker busy
 func busyMillis() float64

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
-	"github.com/sheafgrid/sheaf/internal/sandbox/container"
 )
 
 // The kernel's own groups, without controllers: a child is born in its part,

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"github.com/sheafgrid/sheaf/internal/lab/wine"
+	"github.com/sheafgrid/sheaf/lab/wine"
 )
 
 func TestMain(m *testing.M) {

@@ -13,7 +13,7 @@ from typing import Any
 
 from . import _ambient, _rebuild, _task
 
-STATE_BYTES = 256  # for sheaf_save; see publisher/environment/pins
+STATE_BYTES = 256  # for sheaf_save; see addons/environments/pins
 
 # Importing these reads the clock or draws random bytes, but leaves no generator behind that Ambient would not reseed.
 VETTED = {"dask", "joblib", "llvmlite", "matplotlib", "numba", "numpy", "pandas", "scipy", "sheaf", "sklearn", "torch"}

@@ -6,15 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/image"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
-	"github.com/sheafgrid/sheaf/publisher/environment"
 	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/publisher/params"
 	"github.com/sheafgrid/sheaf/publisher/table"
@@ -67,7 +67,7 @@ func (f *continueFlags) asksForPackages() bool { return f.Wanted().Given() || f.
 
 // keepEnvironment gives a job the packages of the job that it continues, unless the flags ask for others.
 func (f *continueFlags) keepEnvironment(a *app, s *cli.Session, file *publisher.JobFile, old *task.JobSpec) error {
-	if old.Lock() == nil || !file.Requirements.Given() && environment.Interpreter(file.Program) == "" {
+	if old.Lock() == nil || !file.Requirements.Given() && environments.Interpreter(file.Program) == "" {
 		return nil
 	}
 	file.Requirements.Native = true
@@ -275,12 +275,12 @@ func (c *retryCommand) plan(a *app, s *cli.Session, old *task.JobSpec) (*publish
 	if isJobFile(c.File) {
 		return c.planFile(a, s, c.File, old)
 	}
-	native := old.Lock() != nil && environment.RunsScript(old.Args)
+	native := old.Lock() != nil && environments.RunsScript(old.Args)
 	if old.Image != nil && !native || image.Is(c.File) {
 		return nil, terminal.Usagef("an image needs a command; specify a job file that has both")
 	}
 	wasScript := native || len(old.Args) > 0 && strings.HasPrefix(old.Args[0], "/in/") && cpython.IsScript(old.Args[0])
-	if wasScript != (environment.Interpreter(c.File) != "") {
+	if wasScript != (environments.Interpreter(c.File) != "") {
 		return nil, terminal.Usagef("cannot retry with %s: switching between a Python script and a compiled program requires a job file", c.File)
 	}
 	file, err := (&jobFlags{File: c.File, ScriptFlags: c.ScriptFlags, SetupFlags: cli.SetupFlags{EnvironmentFlags: c.EnvironmentFlags}}).program(a)

@@ -6,30 +6,30 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/logs"
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/programs"
-	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/addons/commons"
+	"github.com/sheafgrid/sheaf/addons/porting"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
 type app = terminal.Terminal
 
 // Command is sheaf job.
 type Command struct {
-	Run    runCommand            `cmd:"" help:"Run a whole job on this machine, without a cluster."`
-	Submit submitCommand         `cmd:"" help:"Submit a job."`
-	Quote  programs.QuoteCommand `cmd:"" help:"Estimate what a job will cost, and how long it will take."`
-	Bill   logs.BillCommand      `cmd:"" help:"Show what a job has cost, and check it against the public log."`
-	List   listCommand           `cmd:"" help:"List the cluster's jobs, newest first."`
-	Show   showCommand           `cmd:"" help:"Show the state of a job."`
-	Watch  watchCommand          `cmd:"" help:"Follow a job until it ends."`
-	Table  tableCommand          `cmd:"" help:"Show a job's parameters and results as a table, a CSV file or a plot."`
-	Fetch  fetchCommand          `cmd:"" help:"Download a job's results into a directory."`
-	Extend extendCommand         `cmd:"" help:"Add points to a sweep."`
-	Retry  retryCommand          `cmd:"" help:"Rerun only the failed tasks, with different limits or a new build."`
-	Cancel cancelCommand         `cmd:"" help:"Cancel one of your jobs."`
-	Forget forgetCommand         `cmd:"" help:"Delete the results and inputs of one of your jobs from the cluster."`
+	Run    runCommand           `cmd:"" help:"Run a whole job on this machine, without a cluster."`
+	Submit submitCommand        `cmd:"" help:"Submit a job."`
+	Quote  porting.QuoteCommand `cmd:"" help:"Estimate what a job will cost, and how long it will take."`
+	Bill   commons.BillCommand  `cmd:"" help:"Show what a job has cost, and check it against the public log."`
+	List   listCommand          `cmd:"" help:"List the cluster's jobs, newest first."`
+	Show   showCommand          `cmd:"" help:"Show the state of a job."`
+	Watch  watchCommand         `cmd:"" help:"Follow a job until it ends."`
+	Table  tableCommand         `cmd:"" help:"Show a job's parameters and results as a table, a CSV file or a plot."`
+	Fetch  fetchCommand         `cmd:"" help:"Download a job's results into a directory."`
+	Extend extendCommand        `cmd:"" help:"Add points to a sweep."`
+	Retry  retryCommand         `cmd:"" help:"Rerun only the failed tasks, with different limits or a new build."`
+	Cancel cancelCommand        `cmd:"" help:"Cancel one of your jobs."`
+	Forget forgetCommand        `cmd:"" help:"Delete the results and inputs of one of your jobs from the cluster."`
 }
 
 // maxListed is how many jobs or steps a remark names.

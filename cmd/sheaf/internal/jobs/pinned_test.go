@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
-	"github.com/sheafgrid/sheaf/internal/lab/coordinatortest"
-	"github.com/sheafgrid/sheaf/internal/lab/imagetest"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/lab/imagetest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
-	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/addons/environments/lock"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
-	"github.com/sheafgrid/sheaf/publisher/environment"
-	"github.com/sheafgrid/sheaf/publisher/environment/lock"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -68,7 +68,7 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 	}
 	showJob(a, j, spec)
 	if report.Environment != nil {
-		a.Say("Environment: %s. sheaf job fetch saves the full list as %s.", environment.Summary(report.Environment), lock.FileName)
+		a.Say("Environment: %s. sheaf job fetch saves the full list as %s.", environments.Summary(report.Environment), lock.FileName)
 	}
 	showDisagreements(a, report.Disagreements)
 	showTaskErrors(a, j, report.TaskErrors, s.Servers())

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/logs"
-	"github.com/sheafgrid/sheaf/internal/publiclog"
-	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/addons/commons"
+	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/referee"
@@ -96,7 +96,7 @@ func (c *VerifyCommand) verifyStatement(a *app) error {
 	if !c.Root.IsZero() || !c.ReduceRoot.IsZero() || c.wanted() {
 		return terminal.Usagef("%s is a statement, which has no result root; leave out --root, --reduce-root, --sample and --bound", c.Dir)
 	}
-	command := logs.VerifyStatementCommand{File: c.Dir, Key: c.LogKey}
+	command := commons.VerifyStatementCommand{File: c.Dir, Key: c.LogKey}
 	return command.Run(a)
 }
 
@@ -104,7 +104,7 @@ func (c *VerifyCommand) Run(a *app) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	if logs.IsStatement(a.Context, c.Dir) {
+	if commons.IsStatement(a.Context, c.Dir) {
 		return c.verifyStatement(a)
 	}
 	report, err := c.verify(a)

@@ -6,13 +6,13 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
+	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
-	gateway "github.com/sheafgrid/sheaf/coordinator/boinc"
-	"github.com/sheafgrid/sheaf/internal/boinc"
-	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/userdir"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
 )
@@ -73,10 +73,10 @@ func (c *boincEnableCommand) Run(a *app) error {
 	}
 	url := c.projectURL(cluster)
 	a.Print(struct {
-		Existed     bool            `json:"existed"`
-		Fingerprint string          `json:"fingerprint"`
-		URL         string          `json:"url"`
-		Versions    []boinc.Version `json:"versions"`
+		Existed     bool              `json:"existed"`
+		Fingerprint string            `json:"fingerprint"`
+		URL         string            `json:"url"`
+		Versions    []formats.Version `json:"versions"`
 	}{done.Existed, signed.Key.Fingerprint(), url, signed.Versions})
 	a.Say("Published with key %s:", signed.Key.Fingerprint())
 	showBOINCVersions(a, signed)
@@ -96,13 +96,13 @@ func (c *boincEnableCommand) projectURL(cluster protocol.ClusterView) string {
 }
 
 // application opens the signed folder, or signs this program as the successor of the cluster's application.
-func (c *boincEnableCommand) application(a *app, s *session) (*boinc.Application, error) {
+func (c *boincEnableCommand) application(a *app, s *session) (*formats.Application, error) {
 	served, err := s.BOINCApplication(a.Context)
 	if err != nil {
 		return nil, err
 	}
 	if c.Dir != "" {
-		signed, err := boinc.OpenApplication(a.Context, c.Dir)
+		signed, err := formats.OpenApplication(a.Context, c.Dir)
 		if err != nil || c.StartOver {
 			return signed, err
 		}
@@ -118,7 +118,7 @@ func (c *boincEnableCommand) application(a *app, s *session) (*boinc.Application
 		if err != nil || !keys.Has(served.Key) {
 			return nil, fmt.Errorf("attached clients trust the code-signing key %s, which is not in %s; specify the key file with --key", served.Key.Fingerprint(), c.Key)
 		}
-		err = boinc.CatchUp(a.Context, dir, served, func(v boinc.Version) ([]byte, error) {
+		err = formats.CatchUp(a.Context, dir, served, func(v formats.Version) ([]byte, error) {
 			a.Say("Downloading the current program for %s.", v.Platform)
 			return s.Read(a.Context, gateway.ProgramPath(v), v.Size)
 		})
@@ -130,11 +130,11 @@ func (c *boincEnableCommand) application(a *app, s *session) (*boinc.Application
 	if err != nil {
 		return nil, err
 	}
-	return boinc.Sign(a.Context, dir, keys, programs)
+	return formats.Sign(a.Context, dir, keys, programs)
 }
 
-func sayOutdatedBOINC(a *app, signed *boinc.Application, minimum string) {
-	if signed != nil && slices.ContainsFunc(signed.Versions, func(v boinc.Version) bool { return protocol.Outdated(v.Sheaf, minimum) }) {
+func sayOutdatedBOINC(a *app, signed *formats.Application, minimum string) {
+	if signed != nil && slices.ContainsFunc(signed.Versions, func(v formats.Version) bool { return protocol.Outdated(v.Sheaf, minimum) }) {
 		a.Say("BOINC clients whose program is older than %s get no work. Publish a newer release with: sheaf operator boinc enable --release DIR", minimum)
 	}
 }

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
-	"github.com/sheafgrid/sheaf/internal/boinc"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/quantity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
 const maxKeyFile = 1 << 20 // bytes
@@ -23,12 +23,12 @@ type boincKeyFlag struct {
 	Key string `help:"File with the code-signing key." default:"${dataHome}/boinc.key" type:"path" placeholder:"FILE"`
 }
 
-func (f *boincKeyFlag) load(a *app) (boinc.Keys, error) {
+func (f *boincKeyFlag) load(a *app) (formats.Keys, error) {
 	b, err := fsutil.ReadSmall(a.Context, f.Key, maxKeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("%w; specify the code-signing key file with --key", err)
 	}
-	keys, err := boinc.DecodeKeys(b)
+	keys, err := formats.DecodeKeys(b)
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a code-signing key (%w); specify the correct file with --key", f.Key, err)
 	}
@@ -36,19 +36,19 @@ func (f *boincKeyFlag) load(a *app) (boinc.Keys, error) {
 }
 
 // extend creates a key, and saves it in front of the earlier keys.
-func (f *boincKeyFlag) extend(earlier boinc.Keys) (boinc.Keys, error) {
-	key, err := boinc.NewKey()
+func (f *boincKeyFlag) extend(earlier formats.Keys) (formats.Keys, error) {
+	key, err := formats.NewKey()
 	if err != nil {
 		return nil, err
 	}
-	keys := slices.Concat(boinc.Keys{key}, earlier[:min(len(earlier), boinc.MaxKeys-1)])
+	keys := slices.Concat(formats.Keys{key}, earlier[:min(len(earlier), formats.MaxKeys-1)])
 	if err := fsutil.MkdirAllSync(filepath.Dir(f.Key), 0o700); err != nil {
 		return nil, err
 	}
 	return keys, fsutil.WriteFileAtomic(fsutil.Follow(f.Key), keys.Encode(), 0o600)
 }
 
-func (f *boincKeyFlag) create(a *app) (boinc.Keys, error) {
+func (f *boincKeyFlag) create(a *app) (formats.Keys, error) {
 	keys, err := f.extend(nil)
 	if err == nil {
 		a.Say("Created key %s in %s. Keep a copy, and keep it secret.", keys[0].Public().Fingerprint(), f.Key)
@@ -59,7 +59,7 @@ func (f *boincKeyFlag) create(a *app) (boinc.Keys, error) {
 
 // keysFor loads the keys for signing a directory. It creates a key only if the directory was never signed, because
 // clients would not trust a second key.
-func (f *boincKeyFlag) keysFor(a *app, dir string) (boinc.Keys, error) {
+func (f *boincKeyFlag) keysFor(a *app, dir string) (formats.Keys, error) {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%s is a file; specify a directory for the signed programs, and pass the key with --key", dir)
 	}
@@ -70,7 +70,7 @@ func (f *boincKeyFlag) keysFor(a *app, dir string) (boinc.Keys, error) {
 	switch {
 	case !errors.Is(err, fs.ErrNotExist):
 		return keys, err
-	case fsutil.Exists(filepath.Join(dir, boinc.ListName)):
+	case fsutil.Exists(filepath.Join(dir, formats.ListName)):
 		return nil, fmt.Errorf("there is no key in %s; use --key to specify the key that signed %s", f.Key, dir)
 	}
 	return f.create(a)
@@ -89,10 +89,10 @@ func (c *boincKeyCommand) Run(a *app) error {
 	}
 	public := keys[0].Public()
 	a.Print(struct {
-		Existed     bool            `json:"existed"`
-		File        string          `json:"file"`
-		Fingerprint string          `json:"fingerprint"`
-		Key         boinc.PublicKey `json:"key"`
+		Existed     bool              `json:"existed"`
+		File        string            `json:"file"`
+		Fingerprint string            `json:"fingerprint"`
+		Key         formats.PublicKey `json:"key"`
 	}{existed, c.Key, public.Fingerprint(), public})
 	if existed {
 		a.Say("Key %s already exists in %s.", public.Fingerprint(), c.Key)
@@ -122,18 +122,18 @@ type boincFolder struct {
 	Dir string `arg:"" optional:"" help:"Directory for the signed programs." default:"${dataHome}/boinc" type:"path"`
 }
 
-func (f *boincFolder) sign(a *app, keys boinc.Keys, programs []boinc.Program) error {
-	signed, err := boinc.Sign(a.Context, f.Dir, keys, programs)
-	if errors.Is(err, boinc.ErrOtherKey) {
+func (f *boincFolder) sign(a *app, keys formats.Keys, programs []formats.Program) error {
+	signed, err := formats.Sign(a.Context, f.Dir, keys, programs)
+	if errors.Is(err, formats.ErrOtherKey) {
 		return fmt.Errorf("%w; specify that key with --key. If the key is lost, sign into a new directory; every volunteer must then attach again", err)
 	}
 	if err != nil {
 		return err
 	}
 	a.Print(struct {
-		Fingerprint string          `json:"fingerprint"`
-		Folder      string          `json:"folder"`
-		Versions    []boinc.Version `json:"versions"`
+		Fingerprint string            `json:"fingerprint"`
+		Folder      string            `json:"folder"`
+		Versions    []formats.Version `json:"versions"`
 	}{signed.Key.Fingerprint(), f.Dir, signed.Versions})
 	a.Say("Signed with key %s, in %s:", signed.Key.Fingerprint(), f.Dir)
 	showBOINCVersions(a, signed)
@@ -142,7 +142,7 @@ func (f *boincFolder) sign(a *app, keys boinc.Keys, programs []boinc.Program) er
 	return nil
 }
 
-func showBOINCVersions(a *app, signed *boinc.Application) {
+func showBOINCVersions(a *app, signed *formats.Application) {
 	var rows [][]string
 	for _, v := range signed.Versions {
 		rows = append(rows, []string{string(v.Platform), v.Label(), terminal.Printable(v.Sheaf), quantity.BytesText(v.Size)})
@@ -158,7 +158,7 @@ type boincRotateCommand struct {
 }
 
 func (c *boincRotateCommand) Run(a *app) error {
-	signed, err := boinc.OpenApplication(a.Context, c.Dir)
+	signed, err := formats.OpenApplication(a.Context, c.Dir)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return fmt.Errorf("%s contains no signed programs; specify the directory created by sheaf operator boinc sign", c.Dir)
 	}

@@ -12,16 +12,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
+	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+	"github.com/sheafgrid/sheaf/addons/site/download"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
-	gateway "github.com/sheafgrid/sheaf/coordinator/boinc"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
-	"github.com/sheafgrid/sheaf/internal/boinc"
-	"github.com/sheafgrid/sheaf/internal/download"
-	"github.com/sheafgrid/sheaf/internal/halt"
+	"github.com/sheafgrid/sheaf/internal/platform/halt"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -160,7 +160,7 @@ func (c *CoordinatorCommand) boinc(a *app) (*gateway.Config, error) {
 	if !c.BOINC {
 		return nil, nil
 	}
-	signed, err := boinc.OpenApplication(a.Context, c.Signed)
+	signed, err := formats.OpenApplication(a.Context, c.Signed)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, terminal.Usagef("--boinc needs a signed application, and %s has none; remove the flag and run 'sheaf operator boinc enable', or specify a signed directory with --boinc-application DIR", c.Signed)

@@ -5,10 +5,10 @@ import (
 	"context"
 	"os"
 
+	"github.com/sheafgrid/sheaf/addons/s3"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/storage/s3"
 )
 
 // groupFlags let coordinators that are all configured alike find and admit each other.

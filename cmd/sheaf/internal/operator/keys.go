@@ -7,7 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/sheafgrid/sheaf/coordinator/members"
-	"github.com/sheafgrid/sheaf/internal/identity"
+	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"

@@ -6,10 +6,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/cli"
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/programs"
-	"github.com/sheafgrid/sheaf/internal/quantity"
+	"github.com/sheafgrid/sheaf/addons/porting"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -76,14 +76,14 @@ func (c *pythonCommand) publishLarge(a *app, s *session) (map[string]*publishedR
 
 // publishFile publishes a runtime, or the default one if file is empty.
 func (c *pythonCommand) publishFile(a *app, s *session, file string) (*publishedRuntime, error) {
-	p, path, err := programs.LoadRuntime(a.Context, cpython.Tools{Cache: cli.ServerFlags{}.Python(a).Cache}, file)
+	p, path, err := porting.LoadRuntime(a.Context, cpython.Tools{Cache: cli.ServerFlags{}.Python(a).Cache}, file)
 	if errors.Is(err, cpython.ErrNoRuntime) {
 		return nil, fmt.Errorf("%w. Specify the runtime file from a release, or build it first with: sheaf app python --build", cpython.ErrNoRuntime)
 	}
 	if err != nil {
 		return nil, err
 	}
-	name, stack, err := programs.PythonVersion(a, path, p.Module)
+	name, stack, err := porting.PythonVersion(a, path, p.Module)
 	if err != nil {
 		return nil, err
 	}

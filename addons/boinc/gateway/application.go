@@ -1,0 +1,143 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// application returns what is served now: the cluster's application, or else that of this node's folder, or nil.
+func (s *Server) application() *formats.Application {
+	if a := s.publishedApplication(); a != nil {
+		return a
+	}
+	return s.folderApplication()
+}
+
+// published is the cluster's application, decoded.
+type published struct {
+	record      *state.BoincApplication
+	application *formats.Application
+}
+
+func (s *Server) publishedRecord() (record *state.BoincApplication) {
+	s.cfg.Node.View(func(st *state.State) { record = st.Cluster().BoincApplication })
+	return record
+}
+
+func (s *Server) publishedApplication() *formats.Application {
+	record := s.publishedRecord()
+	if record == nil {
+		return nil
+	}
+	if p := s.published.Load(); p != nil && p.record == record {
+		return p.application
+	}
+	a, err := formats.DecodeList([]byte(record.List))
+	if err != nil {
+		s.cfg.Logger.Error("cannot read the cluster's application for BOINC; upgrade this coordinator", "error", err)
+	}
+	s.published.Store(&published{record, a})
+	return a
+}
+
+// publishedProgram returns the blob of a program's file. The file's name contains the beginning of its digest.
+func (s *Server) publishedProgram(name string) (task.Digest, bool) {
+	for _, digest := range s.publishedRecord().Blobs() {
+		if strings.Contains(name, "_"+digest.Short()+"_") {
+			return digest, true
+		}
+	}
+	return task.Digest{}, false
+}
+
+// ApplicationList returns the list of the application that is served, or "".
+func (s *Server) ApplicationList() string {
+	if a := s.application(); a != nil {
+		return string(a.List())
+	}
+	return ""
+}
+
+// CheckApplication returns the programs of a list, or why attached clients could not use it.
+func (s *Server) CheckApplication(ctx context.Context, p *protocol.BOINCApplication) (programs []task.Digest, err error) {
+	list, current := p.List, s.application()
+	if p.StartOver {
+		current = nil
+	}
+	if len(list) > protocol.MaxBOINCList {
+		return nil, protocol.Refuse(protocol.CodeTooLarge, "the list of programs has %d bytes; the limit is %d", len(list), protocol.MaxBOINCList)
+	}
+	var members []protocol.Member
+	s.cfg.Node.View(func(st *state.State) { members = views.Members(st) })
+	a, err := formats.DecodeList([]byte(list))
+	if err == nil {
+		err = cmp.Or(CheckMembers(members), a.CheckReplaces(current))
+	}
+	if err != nil {
+		return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
+	}
+	for _, v := range a.Versions {
+		found, err := s.moduleOf(ctx, v.SHA256)
+		switch {
+		case errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrUnavailable):
+			return nil, protocol.Refuse(protocol.CodeMissingBlob, "%s has not been uploaded", v.File)
+		case err != nil:
+			return nil, protocol.Refuse(protocol.CodeOverloaded, "%s cannot be read now: %v", v.File, err)
+		case found != module{v.Size, v.MD5} || !strings.Contains(v.File, "_"+v.SHA256.Short()+"_"):
+			return nil, protocol.Refuse(protocol.CodeInvalid, "%s is not the program that was signed", v.File)
+		}
+		programs = append(programs, v.SHA256)
+	}
+	return programs, nil
+}
+
+// signedFolder follows the folder of the application, so that a new version or key needs no restart.
+type signedFolder struct {
+	newest atomic.Pointer[formats.Application] // nil: that of the start
+	due    atomic.Int64                        // the next look, in Unix seconds
+
+	looking sync.Mutex
+	listed  time.Time // when the list of newest was written
+}
+
+const lookEvery = 15 // seconds
+
+// folderApplication returns the application of --boinc, or nil. One request at a time waits while a changed folder is checked.
+func (s *Server) folderApplication() *formats.Application {
+	f := &s.signed
+	if s.cfg.Folder != "" && time.Now().Unix() >= f.due.Load() && f.looking.TryLock() {
+		defer f.looking.Unlock()
+		if err := f.look(s.cfg.Folder); err != nil {
+			s.cfg.Logger.Warn("cannot use the BOINC application directory; keeping the previous version", "error", err)
+		}
+		f.due.Store(time.Now().Unix() + lookEvery)
+	}
+	return cmp.Or(f.newest.Load(), s.cfg.Application)
+}
+
+func (f *signedFolder) look(dir string) error {
+	info, err := os.Stat(filepath.Join(dir, formats.ListName))
+	if err != nil || info.ModTime().Equal(f.listed) {
+		return err
+	}
+	a, err := formats.OpenApplication(context.Background(), dir) // it is read for all requests, whichever ends
+	if err == nil {
+		f.newest.Store(a)
+		f.listed = info.ModTime()
+	}
+	return err
+}

@@ -1,0 +1,118 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
+	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Any status but 2xx and 5xx makes the client give up a download, and every job that needs the file. So whatever may be
+// different later, or at another coordinator, gets 503.
+
+func notNow(w http.ResponseWriter) {
+	w.Header().Set("Retry-After", "60")
+	http.Error(w, "this coordinator cannot send the file right now; try another coordinator, or try again later", http.StatusServiceUnavailable)
+}
+
+// ProgramPath returns the path at which coordinators serve a signed program.
+func ProgramPath(v formats.Version) string { return "/" + pathApplication + v.File }
+
+// serveApplication sends one of the signed programs.
+func (s *Server) serveApplication(w http.ResponseWriter, r *http.Request) {
+	name := r.PathValue("name")
+	if digest, ok := s.publishedProgram(name); ok {
+		b, err := s.cfg.Public.Open(r.Context(), digest)
+		if err != nil {
+			notNow(w)
+			return
+		}
+		defer b.Close()
+		sendFile(w, r, io.NewSectionReader(b, 0, b.Size()), b.Size())
+		return
+	}
+	a := s.folderApplication()
+	if a == nil {
+		notNow(w)
+		return
+	}
+	f, err := a.Open(name)
+	if err != nil {
+		notNow(w) // another coordinator may have a newer folder
+		return
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		notNow(w)
+		return
+	}
+	sendFile(w, r, f, info.Size())
+}
+
+// serveBlob sends a module, or the part of a public blob that is an input.
+func (s *Server) serveBlob(w http.ResponseWriter, r *http.Request) {
+	digest, err1 := task.ParseDigest(r.PathValue("digest"))
+	offset, err2 := strconv.ParseUint(r.PathValue("offset"), 10, 62)
+	length, err3 := strconv.ParseUint(r.PathValue("length"), 10, 62)
+	if errors.Join(err1, err2, err3) != nil {
+		http.NotFound(w, r)
+		return
+	}
+	b, err := s.cfg.Public.Open(r.Context(), digest)
+	switch {
+	case errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrUnavailable) && s.cfg.Node.Serving():
+		http.NotFound(w, r) // the leader knows all coordinators, and has asked them
+		return
+	case err != nil:
+		notNow(w)
+		return
+	}
+	defer b.Close()
+	if int64(offset+length) > b.Size() {
+		http.NotFound(w, r)
+		return
+	}
+	sendFile(w, r, io.NewSectionReader(b, int64(offset), int64(length)), int64(length))
+}
+
+// sendFile sends bytes that never change, and that a browser must not show.
+func sendFile(w http.ResponseWriter, r *http.Request, content io.ReadSeeker, size int64) {
+	var from int64
+	if _, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &from); err == nil && from >= size {
+		r.Header.Del("Range") // 416 would be the end of the job
+	}
+	w.Header().Set("Cache-Control", answer.Immutable)
+	answer.SendFile(w, r, content)
+}
+
+// module is what a client checks a downloaded module by.
+type module struct {
+	size int64
+	md5  formats.MD5
+}
+
+func (s *Server) moduleOf(ctx context.Context, digest task.Digest) (module, error) {
+	m, ok := s.modules.Get(digest)
+	if ok {
+		return m, nil
+	}
+	b, err := s.cfg.Public.Open(ctx, digest)
+	if err != nil {
+		return m, fmt.Errorf("module %s: %w", digest.Short(), err)
+	}
+	defer b.Close()
+	m.size = b.Size()
+	if m.md5, err = formats.SumMD5(io.NewSectionReader(b, 0, m.size)); err != nil {
+		return m, fmt.Errorf("module %s: %w", digest.Short(), err)
+	}
+	s.modules.Put(digest, m, 1)
+	return m, nil
+}

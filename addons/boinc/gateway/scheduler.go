@@ -1,0 +1,258 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// contact is one scheduler request on its way.
+type contact struct {
+	*request
+	weak       bool                // the client has a weak account key
+	secret     state.Authenticator // only with a full key
+	token      hostToken           // only with a weak key
+	accountKey task.Key
+	account    task.AccountID
+	allow      []string // the projects that the account allows (V2)
+	host       host
+	facts      protocol.HostFacts
+
+	signed      *formats.Application // the same for the whole request; nil: there is none
+	application *formats.Version     // for its platform; nil: there is none
+	unfit       string               // why it can have no work, for its owner
+	acked       []string             // names of the finished jobs that the exchange settles
+	reported    int                  // results among them
+	ran         float64              // seconds that these took
+	wanted      int                  // attempts
+}
+
+// serveScheduler answers a scheduler request with a scheduler_reply, whatever becomes of it.
+func (s *Server) serveScheduler(w http.ResponseWriter, r *http.Request) {
+	err := s.cfg.Requests.AtLeader(w, r, maxRequest, func(body []byte) {
+		x, err := s.schedule(r, body)
+		if err != nil {
+			x = s.refuse(err)
+		}
+		x.send(w)
+	})
+	if err != nil {
+		s.refuse(err).send(w)
+	}
+}
+
+func (s *Server) schedule(r *http.Request, body []byte) (*writer, error) {
+	q, err := parseRequest(body)
+	if err != nil {
+		return nil, protocol.Refuse(protocol.CodeMalformed, "%v", err)
+	}
+	c := &contact{request: q}
+	if err := s.admit(r.Context(), c); err != nil {
+		return nil, err
+	}
+	if err := s.identify(r, c); err != nil {
+		return nil, err
+	}
+	done, err := s.turns.take(r.Context(), c.host.id)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	answer, err := s.exchange(r, c, s.translate(c))
+	if err != nil {
+		return nil, err
+	}
+	return s.reply(r.Context(), c, answer)
+}
+
+const oldestClient = 7 // the major version from which on clients know all that replies say
+
+// admit finds the account of a request, and the application for its machine.
+func (s *Server) admit(ctx context.Context, c *contact) error {
+	if c.version[0] < oldestClient {
+		return errOldClient
+	}
+	err := s.authenticate(ctx, c)
+	if err != nil {
+		return err
+	}
+	var known, off bool
+	var minClient string
+	var crossProject state.BoincHash
+	s.cfg.Node.View(func(st *state.State) {
+		var b *state.BoincAccount
+		if b, known = st.Boinc.ByKey(c.accountKey); known {
+			c.account, c.allow, crossProject = b.Account, st.Boinc.Allowed(b), b.CrossProject
+		}
+		off, minClient = st.Cluster().Policy.BoincOff, st.Cluster().MinClient
+	})
+	switch {
+	case off:
+		return errSwitchedOff
+	case !known:
+		return s.unknownKey(ctx, errAccountKey)
+	}
+	s.fit(c, minClient)
+	return s.followCrossProject(ctx, c, crossProject)
+}
+
+// authenticate derives the account's public key from the full or weak key in a request.
+func (s *Server) authenticate(ctx context.Context, c *contact) error {
+	if secret, ok := state.ParseAuthenticator(c.authenticator); ok {
+		digest := secret.Derive("memo", 0)
+		key, ok := s.accountKeys.Get(digest)
+		if !ok {
+			key = protocol.PublicKey(secret.AccountKey())
+			s.accountKeys.Put(digest, key, 1)
+		}
+		c.secret, c.accountKey = secret, key
+		return nil
+	}
+	key, ok := parseWeakKey(c.authenticator)
+	if !ok {
+		return errAccountKey
+	}
+	account, ok := s.verifyWeakKey(key)
+	if !ok {
+		return s.unknownKey(ctx, errWeakKey)
+	}
+	c.weak, c.accountKey, c.token = true, account, hostToken(c.crossProject)
+	return nil
+}
+
+// unknownKey refuses a key only if this node still leads. A former leader may have missed a new account or password.
+func (s *Server) unknownKey(ctx context.Context, refusal error) error {
+	return cmp.Or(s.cfg.Node.Verify(ctx), refusal)
+}
+
+// Bytes of disk for the application and a job.
+const (
+	leastDisk = 512 << 20
+	largeDisk = 4 << 30 // with a large module
+)
+
+func (c *contact) lacksDisk(bytes float64) bool {
+	return c.diskFree > 0 && c.diskFree < bytes || c.diskForAProject > 0 && c.diskForAProject < bytes
+}
+
+func (c *contact) tooSmallForLarge() bool {
+	return c.facts.Memory+applicationMemory < wasm.LargeMemory || c.lacksDisk(largeDisk)
+}
+
+// whyPassedBy corrects the scheduler's reason, which takes a small machine for an outdated one.
+func (c *contact) whyPassedBy(r task.Reason) task.Reason {
+	if r == task.ReasonOutdated && c.application != nil && c.application.Meter >= wasm.LargeMeter && c.tooSmallForLarge() {
+		return task.ReasonLarge
+	}
+	return r
+}
+
+// fit chooses the application for a machine, or says why it can have no work. It may still report.
+func (s *Server) fit(c *contact, minClient string) {
+	c.signed = s.application()
+	platform, app := c.platforms[0], c.signed
+	if app != nil {
+		c.application = app.For(c.platforms...)
+	}
+	if c.application == nil {
+		c.facts, c.unfit = c.request.facts(platform), noApplication(platform)
+		return
+	}
+	c.facts = c.request.facts(c.application.Platform)
+	if _, _, known := app.KeyFor(c.codeSignKey); !known {
+		c.unfit = otherCodeKey
+	} else if protocol.Outdated(c.application.Sheaf, minClient) {
+		c.unfit = oldApplication
+	} else if c.lacksDisk(leastDisk) {
+		c.unfit = littleDisk
+	}
+}
+
+// followCrossProject takes over the id on which a person's clients have agreed across their projects.
+func (s *Server) followCrossProject(ctx context.Context, c *contact, has state.BoincHash) error {
+	if c.weak || c.crossProject == has || c.crossProject == (state.BoincHash{}) || c.request.host == 0 {
+		return nil
+	}
+	var isToken bool // the client has just changed from the weak key to the full key
+	s.cfg.Node.View(func(st *state.State) { _, _, isToken = st.HostByKey(hostToken(c.crossProject).hostKey()) })
+	if isToken {
+		return nil
+	}
+	if s.limits.crossProjects.take(c.accountKey) != nil {
+		return nil // the client says it again
+	}
+	_, err := s.cfg.Node.Propose(ctx, &state.ChangeBoincAccount{Key: c.accountKey, CrossProject: c.crossProject})
+	return err
+}
+
+// translate makes the exchange that a request stands for. It never allows native programs.
+func (s *Server) translate(c *contact) *protocol.Exchange {
+	x := &protocol.Exchange{Allow: c.allow, Facts: c.facts}
+	if c.application != nil {
+		x.Meter = c.application.Meter
+	}
+	if c.tooSmallForLarge() {
+		x.Meter = min(x.Meter, task.SetupSupport)
+	}
+	for i := range c.finished {
+		f := &c.finished[i]
+		ids := AttemptsOf(f.name)
+		if len(x.Reports)+len(ids) > protocol.MaxReports { // the client reports it again
+			x.Held = append(x.Held, ids...)
+			continue
+		}
+		x.Reports, c.acked = append(x.Reports, s.reportsOf(c, f, ids)...), append(c.acked, f.name)
+	}
+	for _, name := range c.held {
+		x.Held = append(x.Held, AttemptsOf(name)...)
+	}
+	x.Held = x.Held[:min(len(x.Held), protocol.MaxHeld)]
+	c.wanted = c.want()
+	x.Want = uint16(c.wanted)
+	return x
+}
+
+// reportsOf has a report for each attempt of a finished job that still waits for one. A job that uploaded its results
+// has reported them with that.
+func (s *Server) reportsOf(c *contact, f *finished, ids []task.AttemptID) (reports []protocol.Report) {
+	brought := f.results()
+	if f.exit == 0 {
+		c.reported, c.ran = c.reported+len(ids), c.ran+f.seconds
+	}
+	s.cfg.Node.View(func(st *state.State) {
+		for _, id := range ids {
+			if at := slices.IndexFunc(brought, func(r protocol.Report) bool { return r.Attempt == id }); at >= 0 {
+				reports = append(reports, brought[at])
+			} else if mayReport(st, c.host.id, id) {
+				reports = append(reports, f.failure(id))
+			}
+		}
+	})
+	return reports
+}
+
+// horizon is for how many seconds a machine gets work ahead. BOINC's clients ask for half a day, and would keep a job
+// waiting that others could finish in minutes.
+const horizon = 300
+
+// want is how many attempts a machine is to get: one for each idle core, and as many as fill its next minutes if they
+// are as long as those that it reports.
+func (c *contact) want() int {
+	if c.unfit != "" || c.wantSeconds+c.idleCores == 0 {
+		return 0
+	}
+	cores := float64(c.facts.Cores)
+	seconds := min(c.wantSeconds, max(0, horizon-c.busySeconds)*cores)
+	ahead := min(seconds, 1)
+	if c.reported > 0 {
+		ahead = seconds / max(c.ran/float64(c.reported), 0.01)
+	}
+	return ceiling(max(min(c.idleCores, cores), ahead), protocol.MaxWanted)
+}

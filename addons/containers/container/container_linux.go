@@ -1,0 +1,116 @@
+package container
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Spec describes a program to run.
+type Spec struct {
+	Meter  uint16      // identifies the platform, and whether the program is an executable or an image
+	Args   []string    // for an image, the whole command
+	Limits task.Limits // the parent enforces Wall
+	Seed   uint64
+	Stdin  string   // the path of the input to use as standard input, if any
+	Env    []string // NAME=value; set only for the confined program, never for the supervisor or the launcher
+	Dirs   []string // to create under /out; they must have passed task.Setup.Check
+
+	ProgramBytes int    // the size of the executable, or of the image's manifest
+	InputBytes   uint64 // the size of all inputs together
+}
+
+// Result describes how a program ended and what it wrote.
+type Result struct {
+	Exit       task.Exit
+	Work       uint64          // CPU time in nanoseconds
+	Memory     uint64          // the highest use that was observed, in bytes
+	Left       int             // processes that were still running when an image's command exited
+	Outputs    task.OutputList // without digests; empty after a trap
+	Diagnostic string          // the beginning of standard error
+}
+
+// Container is the root directory and the standard streams of one program.
+type Container struct {
+	Spec
+	root           *os.Root  // open until the program starts
+	stdin          io.Reader // a file, or nil for no input
+	stdout, stderr *os.File
+	paths          map[string]string // the location of each output file, by its name in Result.Outputs
+
+	// Only images use these.
+	image     *image.Manifest
+	links     map[string]string // symbolic links from the working directory to the inputs, in version 1
+	relay     relay
+	processes *os.Root // the namespace's /proc
+	scratch   *os.File // /tmp
+	sockets   *os.File // the namespace's socket statistics
+
+	// Only version 2 of images uses these.
+	work, home   mirror
+	fromLauncher int // see expectListener
+}
+
+// New mounts a root directory for the executable or manifest that it reads from program.
+func New(spec Spec, program io.Reader) (*Container, error) {
+	if err := errors.Join(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""), unix.Sethostname([]byte("sheaf"))); err != nil {
+		return nil, unsupported("%s (%w)", noNamespaces, err)
+	}
+	c := &Container{Spec: spec, paths: map[string]string{}, links: map[string]string{}, work: mirror{}, home: mirror{}}
+	layOut := c.layOutExecutable
+	if task.IsImage(c.Meter) {
+		layOut = c.layOutImage
+	}
+	if err := layOut(program); err != nil {
+		return nil, err
+	}
+	return c, c.root.MkdirAll("in", 0o755)
+}
+
+// AddInput creates the read-only file /in/path, and calls write to fill it. The path must have passed task.CheckPath.
+func (c *Container) AddInput(path string, write func(io.Writer) (int64, error)) error {
+	mode := os.FileMode(0o444)
+	if c.image != nil {
+		mode = 0o555 // the command may be a script among the inputs
+	}
+	err := c.writeFile("in/"+path, mode, write)
+	switch {
+	case err != nil || c.image == nil:
+	case c.image.IsVersion2():
+		err = c.mirrorInput(path)
+	default:
+		top, _, _ := strings.Cut(path, "/")
+		c.links[image.WorkFolder[1:]+"/"+top] = "/in/" + top
+	}
+	if err != nil {
+		return fmt.Errorf("%w: cannot create input file %.80q: %v", child.ErrBadRequest, path, err)
+	}
+	return nil
+}
+
+// Run starts the program, puts this process under a seccomp filter too, and waits for the result. It calls started once,
+// with the program's Landlock version, and then progress several times a second, with the CPU time in nanoseconds.
+func (c *Container) Run(started func(landlock int) error, progress func(work uint64)) (r Result, err error) {
+	if err := c.finishRoot(); err != nil {
+		return r, err
+	}
+	p, err := c.start()
+	if _, ok := errors.AsType[commandError](err); ok { // a result, as in a shell: other hosts would do no better
+		r.Exit = highestExit
+		_, err = fmt.Fprintln(c.stderr, "sheaf:", err)
+	} else if err == nil {
+		r, err = p.supervise(started, progress)
+	}
+	if err == nil {
+		err = c.collect(&r)
+	}
+	return r, err
+}

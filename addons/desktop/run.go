@@ -1,0 +1,276 @@
+package desktop
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/addons/desktop/diary"
+	"github.com/sheafgrid/sheaf/addons/desktop/machine"
+	"github.com/sheafgrid/sheaf/addons/desktop/manage"
+	"github.com/sheafgrid/sheaf/addons/desktop/page"
+	"github.com/sheafgrid/sheaf/addons/desktop/rules"
+	"github.com/sheafgrid/sheaf/addons/desktop/steer"
+	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
+	"github.com/sheafgrid/sheaf/addons/desktop/update"
+	"github.com/sheafgrid/sheaf/addons/gpu"
+	"github.com/sheafgrid/sheaf/client"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/lab/liar"
+	"github.com/sheafgrid/sheaf/lab/script"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type runCommand struct {
+	Join        []string  `help:"URL of any coordinator of the cluster. Needed only the first time." placeholder:"URL"`
+	Setup       bool      `help:"If the client has no cluster yet, wait until you choose one on its web page."`
+	Allow       []string  `help:"Projects that may run here, separated by commas, or all. In batch mode, PROJECT@ADDRESS names a partner's project." placeholder:"PROJECT"`
+	AllowNative []string  `help:"Projects that may also run native programs here, separated by commas. Native programs cannot see your files or use the network, but are isolated only by the kernel. Linux only." placeholder:"PROJECT"`
+	Partners    bool      `help:"Also compute for the cluster's partners, as with: sheaf client partners on."`
+	RefereeFor  string    `help:"Instead of volunteering, act as a referee for your own project: settle disputes, and certify each job with a sample. With all, do that for the whole cluster, which takes a key that an admin has named a referee." placeholder:"PROJECT"`
+	Account     string    `help:"File with your account's key, created if necessary. Use the same one on all your machines. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
+	Data        string    `help:"Directory for the client's data. Default: ${dataHome}/client, or a separate directory with --referee-for." type:"path" placeholder:"DIR"`
+	Cores       int       `help:"How many tasks run at once. Initially half the number of CPUs." default:"0" placeholder:"N"`
+	Memory      *cli.Size `help:"How much memory a task may use, in MiB or with a unit, such as 2GiB. Initially 1 GiB." placeholder:"SIZE"`
+	GPU         bool      `name:"gpu" help:"Let tasks multiply matrices on the GPU, as with: sheaf client set gpu=yes. Linux only."`
+	Name        string    `help:"Public name of this machine, and of the account if it is new. Default: a generated name." placeholder:"NAME"`
+	Trail       string    `help:"Write each accepted report to this file, as a line of JSON." type:"path" placeholder:"FILE"`
+	Page        string    `help:"Loopback address for the client's web page, or off. If the port is in use, another one is chosen." default:"127.0.0.1:7780" placeholder:"HOST:PORT"`
+	Verbose     bool      `help:"Log everything that the client does." short:"v"`
+	cli.PlainFlag
+	machineFlags
+
+	Lie     int    `hidden:"" help:"Return wrong results for this percentage of tasks; for demonstrations on one machine."`
+	LieSeed uint64 `hidden:"" default:"1" help:"Seed that selects the tasks and the wrong results; clients with the same seed agree."`
+	LieFrom uint64 `hidden:"" help:"Start lying after this many tasks."`
+}
+
+// Run volunteers this machine until it is interrupted.
+func (c *runCommand) Run(a *app) error {
+	terminal.OutliveReaders()
+	a.IgnoreWriteErrors()
+	command, err := sandbox.ChildCommand()
+	if err != nil {
+		return err
+	}
+	if c.RefereeFor == control.All {
+		return c.refereeCluster(a)
+	}
+	if c.Data == "" && c.RefereeFor != "" {
+		c.Data = filepath.Join(userdir.Data(), "referee-"+c.RefereeFor)
+	}
+	c.Data = cmp.Or(c.Data, manage.DefaultDir())
+	a.Rewrite = AimAt(c.Data)
+	if err := checkDataDir(c.Data); err != nil {
+		return err
+	}
+	c.Account, c.Name = manage.AccountFile(c.Data, c.Account), cmp.Or(c.Name, manage.Name(c.Data))
+	if err := c.checkFlags(); err != nil {
+		return badUsage(err)
+	}
+	sensors, err := c.openSensors(a.Context, c.Data)
+	if err != nil {
+		return err
+	}
+	defer sensors.Close()
+	if err := os.MkdirAll(c.Data, 0o700); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	starting, started := a.Context, func() bool { return false }
+	if !onTrial() {
+		starting, started = supervise.Starting(a.Context, c.Data)
+	}
+	defer started()
+	here := machine.ForTasks(sensors.Known(time.Now()))
+	own, err := c.startRules(starting, a, here)
+	if err != nil {
+		return err
+	}
+
+	screen := newScreen(a)
+	log := screen.logger(c.Verbose)
+	probes := steer.NewProbes(a.Context, sandbox.Runner{Command: command, Eager: true}, c.Data)
+	if len(own.Native) > 0 {
+		if err := probes.Native(); err != nil {
+			a.Say("Native programs are disabled: %v.", err)
+			screen.noNative = true
+		}
+	}
+	cluster, err := c.introduce(starting, a, log, own)
+	if err == nil && cluster.IsZero() {
+		err = c.checkNewPermissions(starting, own, here)
+	}
+	if starting.Err() != nil && a.Context.Err() == nil {
+		a.Say("Stopped.")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if c.RefereeFor != "" {
+		a.Say("This client is a referee: it computes only disputed tasks, and a sample of each job.")
+	}
+
+	group, err := sandbox.OwnGroup()
+	if err != nil {
+		log.Warn("cannot use the cgroup assigned to this client; it will monitor its tasks itself", "error", err)
+	}
+	go logProtection(a.Context, log) // after OwnGroup, which needs the cgroup to be free of other processes
+	owner := &steer.Client{Rules: manage.RulesFile(c.Data), Setup: c.Setup, Here: *here, Probes: probes, Intensity: sensors.Intensity}
+	owner.Diary, err = diary.Open(filepath.Join(c.Data, diary.FileName))
+	if owner.Diary == nil {
+		return err
+	}
+	if err != nil {
+		log.Warn("cannot read the daily history", "error", err)
+	}
+	var restarting atomic.Bool // the client keeps its tasks on exit, because an update restarts it at once
+	restarting.Store(onTrial())
+	player, simulated := sensors.(*script.Player)
+	code := sandbox.NewCodeCache(filepath.Join(c.Data, "code"), userdir.CodeCacheSize)
+	tell := func(e client.Event) { screen.event(e); owner.Event(e) }
+	card := gpu.NewLender(gpu.Helper{}, func(why error) { tell(client.CardEvent(why)) })
+	defer card.Allow(gpu.Off, false)
+	owner.Config = client.Config{
+		Dir: c.Data, URLs: c.Join, PlainHTTP: c.PlainHTTP, AccountKey: c.Account, AccountName: c.Name, HostName: c.Name, Version: cli.Version,
+		Referee: c.RefereeFor, Rules: own, Sandbox: sandbox.Runner{Command: command, Code: code, Group: group, Card: card}, Code: code, Random: remote.NewRandom(), Logger: log, Trail: c.Trail,
+		Observe: screen.event, Feel: sensors.Feel, Slept: machine.Slept, Card: card, Node: machine.NodeName(),
+		Returns:    restarting.Load,
+		RunsNative: func() bool { return probes.Native() == nil },
+		RunsImages: steer.Announced(screen.say, "Container images", probes.Image),
+		RunsImage2: steer.Announced(screen.say, "Container images of version 2", probes.Image2),
+		Sense: func() plan.Machine {
+			m := plan.Machine{Cores: here.Cores, Memory: here.Memory, Asleep: simulated && !player.Awake(time.Now())}
+			if !screen.noNative {
+				m.Platform = sandbox.NativePlatform()
+			}
+			return m
+		},
+	}
+	if !urgent() {
+		owner.Config.Processors = machine.Processors // tasks yield to other programs
+	}
+	if c.Lie > 0 {
+		lies := liar.Lies{Seed: c.LieSeed, Percent: c.Lie, After: c.LieFrom}
+		if err := lies.Install(&owner.Config); err != nil {
+			return badUsage(err)
+		}
+	}
+
+	if err := owner.Open(); err != nil {
+		if errors.Is(err, client.ErrBadConfig) {
+			return badUsage(err)
+		}
+		return err
+	}
+	stopped := started()
+	if stopped {
+		a.Say("Stopped.")
+		return owner.Close()
+	}
+	servePage, err := c.finishSetup(a, owner, cluster)
+	if err != nil {
+		return errors.Join(err, owner.Close())
+	}
+
+	ctx, stop := context.WithCancel(a.Context)
+	defer stop()
+	var restart func(*app) error
+	notify := !simulated && c.Lie == 0 && !urgent() && !onTrial() // demos, tests and trials have no owner to notify
+	err = owner.Serve(ctx, notify, sensors.Run, servePage,
+		func(ctx context.Context) { screen.follow(ctx, owner) },
+		func(ctx context.Context) { followScript(ctx, player, tell) },
+		func(ctx context.Context) { c.sampleProject(ctx, owner, log) },
+		func(ctx context.Context) {
+			if restart = awaitUpdate(ctx, owner); restart != nil {
+				restarting.Store(true)
+				stop()
+			}
+		})
+	kept := len(owner.Status().Tasks)
+	err = errors.Join(err, owner.Close())
+	screen.end()
+	if err == nil && a.Context.Err() == nil && restart != nil {
+		err = restart(a)
+	}
+	if a.Context.Err() == nil || err != nil && !errors.Is(err, context.Canceled) {
+		return err
+	}
+	if kept == 0 {
+		a.Say("Stopped. No tasks remain on this machine.")
+	} else {
+		a.Say("Stopped. Saved for the next start: %s, in %s.", terminal.Plural(kept, "task"), c.Data)
+	}
+	if c.RefereeFor != "" {
+		a.Say("Without a referee, volunteers decide the disputes of %s by vote, and results become final without a sample.", c.RefereeFor)
+	}
+	return nil // Ctrl-C is the normal way to stop a client
+}
+
+// checkNewPermissions is for a cluster in --join that did not answer. The flags may repeat the saved permissions, as a
+// service's do, but may add to them only if the address is known to be that of the client's cluster.
+func (c *runCommand) checkNewPermissions(ctx context.Context, own plan.Rules, here *plan.Machine) error {
+	saved, err := rules.Load(manage.RulesFile(c.Data), here)
+	if len(c.Join) == 0 || own.Left || err == nil && !own.Exceeds(&saved.Projects) {
+		return nil
+	}
+	return manage.CheckJoin(ctx, c.Data, remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP})
+}
+
+// finishSetup does the steps that need the lock on the data directory: it checks that the directory belongs to the
+// cluster in --join, saves the owner's choices, and opens the client's page. It returns a function that serves the page.
+func (c *runCommand) finishSetup(a *app, owner *steer.Client, cluster task.ClusterID) (func(context.Context), error) {
+	st := owner.Status()
+	if !st.Cluster.IsZero() && !cluster.IsZero() && st.Cluster != cluster {
+		return nil, manage.OtherCluster(c.Data, st.Cluster, c.Join[0], cluster)
+	}
+	if err := errors.Join(rules.Save(owner.Rules, owner.Config.Rules, &owner.Here), manage.Remember(c.Data, c.Account, c.Name)); err != nil {
+		return nil, fmt.Errorf("saving the rules: %w", err)
+	}
+	switch {
+	case owner.InSetup():
+	case st.Host == "": // the owner has left the first cluster, and the others are not open yet
+		a.Say("This machine's keys and journal are in %s.", c.Data)
+	default:
+		a.Say("This machine is %s, of account %s. Its keys and journal are in %s.", st.Host, st.Account, c.Data)
+	}
+	if c.Page == "off" {
+		return func(context.Context) {}, nil
+	}
+	secret, err := manage.PageSecret(c.Data)
+	if err != nil {
+		return nil, terminal.Usagef("the page's secret: %w", err)
+	}
+	p, err := page.New(page.Config{Machine: owner, Clusters: owner, Secret: secret, Protection: protection, Logger: owner.Config.Logger, Diagnostics: func() string { return page.Diagnostics(owner.Status(), cli.Version) }})
+	if err != nil {
+		return nil, err
+	}
+	listener, err := page.Listen(c.Page)
+	if err != nil {
+		return nil, terminal.Usagef("--page %s: %w", c.Page, err)
+	}
+	owner.Page, owner.Code = fmt.Sprintf("http://%s/", listener.Addr()), p.Login
+	a.Say("To see and control it in a browser: sheaf client open")
+	return func(ctx context.Context) {
+		if err := p.Serve(ctx, listener); err != nil {
+			p.Logger.Warn("cannot serve the client's web page", "error", err)
+		}
+	}, nil
+}
+
+// urgent reports whether a demo or a test is waiting for this client's tasks.
+func urgent() bool { return os.Getenv(sandbox.Urgent) != "" }
+
+// onTrial reports whether an older version has started this process to test an update.
+func onTrial() bool { return os.Getenv(update.TrialMark) != "" }

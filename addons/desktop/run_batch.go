@@ -1,0 +1,200 @@
+package desktop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os/signal"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/addons/batch"
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/addons/desktop/machine"
+	"github.com/sheafgrid/sheaf/addons/desktop/manage"
+	"github.com/sheafgrid/sheaf/addons/desktop/rules"
+	"github.com/sheafgrid/sheaf/client"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+)
+
+// foregroundCommand is "sheaf client run". Unlike a background client, it can run in batch mode.
+type foregroundCommand struct {
+	runCommand
+	batchFlags `group:"Batch mode:"`
+}
+
+type batchFlags struct {
+	Batch           bool           `help:"Run in an allocation of Slurm or Kubernetes: use all its cores and memory, work in a temporary directory (under --data, if given), and retire the host at the end."`
+	Until           *string        `help:"When to exit: a duration (90m), a time of day (17:30) or a timestamp. Default: when the Slurm job ends." placeholder:"TIME"`
+	IdleExit        *time.Duration `help:"Exit after this long without work, or 0 for never. Default: 20m." placeholder:"TIME"`
+	SharedCache     string         `help:"Directory in which your nodes share downloads, or off. Default: sheaf/batch in your cache directory." placeholder:"DIR"`
+	SharedCacheSize *cli.Size      `help:"Size limit of the shared cache. Default: 10GiB." placeholder:"SIZE"`
+	Set             []string       `help:"Set cache (the URL of a mirror), region, disk_mib or cpu_percent, as sheaf client set does." sep:"none" placeholder:"NAME=VALUE"`
+	Rules           string         `help:"Take the allowed projects and further clusters from an ordinary client's rules.yaml." type:"path" placeholder:"FILE"`
+}
+
+// batchSettings are the settings that apply in an allocation and have no flag of their own.
+var batchSettings = []string{"cache", "region", "disk_mib", "cpu_percent"}
+
+// Run runs the client in this process.
+func (c *foregroundCommand) Run(a *app) error {
+	switch {
+	case c.Batch:
+		return c.runBatch(a)
+	case !reflect.ValueOf(c.batchFlags).IsZero():
+		return terminal.Usagef("--until, --idle-exit and the other flags of batch mode need --batch; to configure an ordinary client, use: sheaf client set")
+	}
+	return c.runCommand.Run(a)
+}
+
+func (c *foregroundCommand) runBatch(a *app) error {
+	ctx, stop := signal.NotifyContext(a.Context, batch.StopSignals...)
+	defer stop()
+	terminal.OutliveReaders()
+	a.IgnoreWriteErrors()
+	a.Rewrite = nil // --data is not a client's directory here
+	cfg, err := c.batchConfig()
+	if err != nil {
+		return badUsage(err)
+	}
+	summary, err := logBatch(ctx, a, cfg, c.Verbose)
+	if errors.Is(err, client.ErrBadConfig) {
+		return badUsage(err)
+	}
+	if summary != nil {
+		a.Print(struct {
+			Event string `json:"event"`
+			*batch.Summary
+		}{"summary", summary})
+		a.Say("%s", strings.Join(summary.Lines(), "\n"))
+	}
+	return err
+}
+
+// logBatch runs a batch client and prints a plain line for each event, even on a terminal.
+func logBatch(ctx context.Context, a *app, cfg batch.Config, verbose bool) (*batch.Summary, error) {
+	screen := newScreen(a)
+	screen.width, screen.noNative = 0, true // the advice on native programs names commands that need a control socket
+	cfg.Client.Logger, cfg.Client.Observe = screen.logger(verbose), screen.event
+	cfg.Say = func(text string) { screen.event(client.Event{Kind: client.EventMachine, Text: text}) }
+	var summary *batch.Summary
+	var err error
+	go func() {
+		defer close(screen.events)
+		summary, err = batch.Run(ctx, cfg)
+	}()
+	for e := range screen.events {
+		screen.show(e)
+	}
+	return summary, err
+}
+
+// batchConfig checks the flags, so that a mistake ends the allocation at once.
+func (c *foregroundCommand) batchConfig() (cfg batch.Config, err error) {
+	switch {
+	case c.Setup || c.RefereeFor != "" || c.GPU || c.machineFlags != machineFlags{} || c.Lie != 0:
+		return cfg, errors.New("--batch cannot be combined with --setup, --referee-for, --gpu or --machine")
+	case len(c.Join) == 0:
+		return cfg, errors.New("a batch client remembers nothing between runs; specify the cluster with --join URL")
+	case c.IdleExit != nil && *c.IdleExit < 0:
+		return cfg, fmt.Errorf("--idle-exit %s: expected a duration such as 20m, or 0 for never", c.IdleExit)
+	}
+	atPartners, err := c.takePartnerProjects()
+	if err != nil {
+		return cfg, err
+	}
+	if err := c.checkFlags(); err != nil {
+		return cfg, err
+	}
+	link, err := manage.Connect(remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP}) // only checks the addresses
+	if err != nil {
+		return cfg, err
+	}
+	link.Close()
+
+	cfg = batch.Config{Parent: c.Data, IdleExit: 20 * time.Minute, CacheDir: c.SharedCache, CacheSize: 10 << 30}
+	if c.Rules != "" {
+		cfg.RulesDir = filepath.Dir(c.Rules)
+	}
+	if c.Until != nil {
+		cfg.Until, err = batch.ParseUntil(*c.Until, time.Now())
+		if err != nil {
+			return cfg, fmt.Errorf("--until %.40q: %w", *c.Until, err)
+		}
+	}
+	if c.IdleExit != nil {
+		cfg.IdleExit = *c.IdleExit
+	}
+	if c.SharedCacheSize != nil {
+		cfg.CacheSize = int64(min(*c.SharedCacheSize, math.MaxInt64))
+	}
+	switch {
+	case c.SharedCache == "off" || cfg.CacheSize == 0:
+		cfg.CacheDir = ""
+	case c.SharedCache == "" && userdir.Cache() != "":
+		cfg.CacheDir = filepath.Join(userdir.Cache(), "batch")
+	}
+	cfg.Client = client.Config{
+		URLs: c.Join, PlainHTTP: c.PlainHTTP, AccountKey: c.Account, AccountName: c.Name, HostName: c.Name,
+		Version: cli.Version, Random: remote.NewRandom(), Trail: c.Trail,
+	}
+	cfg.Client.Rules, err = c.batchRules(atPartners)
+	return cfg, err
+}
+
+// takePartnerProjects removes each PROJECT@ADDRESS from --allow, and returns them as choices about partners.
+func (c *foregroundCommand) takePartnerProjects() ([]plan.PartnerChoice, error) {
+	var home []string
+	r := unconditional
+	for _, name := range c.Allow {
+		project, address, found := strings.Cut(name, "@")
+		switch {
+		case !found:
+			home = append(home, name)
+		case !strings.ContainsAny(address, ".:"):
+			return nil, fmt.Errorf("--allow %.80q: a batch client needs the partner's address, as in primes@other.example:7710", name)
+		default:
+			r.Partners.Choices = append(r.Partners.Choices, plan.PartnerChoice{Address: control.PartnerAddress(address), Allow: []string{project}})
+		}
+	}
+	c.Allow = home
+	return r.Partners.Choices, r.Validate()
+}
+
+// batchRules combines --rules with the other flags. The file's limits and conditions describe another machine.
+func (c *foregroundCommand) batchRules(atPartners []plan.PartnerChoice) (r plan.Rules, err error) {
+	if c.Rules != "" {
+		r, err = rules.Load(c.Rules, machine.ForTasks(0))
+		if err != nil {
+			return r, fmt.Errorf("--rules: %w", err)
+		}
+		r.Cores, r.Memory, r.Share, r.Disk, r.When = 0, 0, 0, 0, plan.Conditions{}
+		r.Paused, r.Finishing, r.Left = false, false, false
+	}
+	c.applyFlags(&r)
+	for _, setting := range c.Set {
+		name, value, found := strings.Cut(setting, "=")
+		if !found || !slices.Contains(batchSettings, name) {
+			return r, fmt.Errorf("--set %.40q: expected NAME=VALUE, where NAME is one of %s", setting, strings.Join(batchSettings, ", "))
+		}
+		if err := r.Choose(name, value); err != nil {
+			return r, fmt.Errorf("--set %w", err)
+		}
+	}
+	if len(atPartners) > 0 && !r.Partners.On {
+		return r, errors.New("--allow names a partner's project, but partners are off; add --partners")
+	}
+	r.Partners.Choices = append(r.Partners.Choices, atPartners...)
+	if !r.AllowAll && len(r.Allow)+len(atPartners) == 0 {
+		return r, errors.New("no project is allowed, so the allocation would sit idle; add --allow PROJECT or --allow all")
+	}
+	return r, nil
+}

@@ -1,0 +1,188 @@
+package desktop
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/addons/desktop/machine"
+	"github.com/sheafgrid/sheaf/addons/desktop/manage"
+	"github.com/sheafgrid/sheaf/addons/desktop/steer"
+	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// introduce tells the owner what this machine is about to run, and returns the cluster's ID if the cluster answers. An
+// unreachable cluster is not an error, because the client keeps trying.
+func (c *runCommand) introduce(ctx context.Context, a *app, log *slog.Logger, rules plan.Rules) (cluster task.ClusterID, err error) {
+	if len(c.Join) == 0 && !manage.HasRun(c.Data) {
+		return cluster, nil // with --setup, the page does the introduction
+	}
+	if rules.LeftAll() {
+		a.Say("You have left every cluster, so nothing will run. %s", control.Remedies[control.CodeLeft])
+		return cluster, nil
+	}
+	if rules.Left {
+		for _, k := range rules.Clusters {
+			a.Say("Connecting to %s.", steer.Unpinned(k.Name()))
+			sayAllowed(a, rules.Of(k.ID), nil)
+		}
+		return cluster, nil
+	}
+	if len(c.Join) == 0 {
+		a.Say("Reconnecting to the cluster joined earlier.")
+		sayAllowed(a, rules, nil)
+		return cluster, nil
+	}
+	r, err := manage.Connect(remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP, Patience: 5 * time.Second, Logger: log})
+	if err != nil {
+		return cluster, badUsage(err)
+	}
+	defer r.Close()
+	view, err := r.Cluster(ctx)
+	switch {
+	case errors.Is(err, remote.ErrMixedClusters):
+		return cluster, terminal.Usagef("--join: %w, and add the other later with: sheaf client join URL", err)
+	case errors.Is(err, remote.ErrUnreachable):
+		a.Say("%v. The client keeps trying.", err)
+		sayAllowed(a, rules, nil)
+		return cluster, nil
+	case err != nil && ctx.Err() == nil && manage.HasRun(c.Data): // a service repeats its first --join
+		a.Say("The address in --join does not work (%v). Trying the coordinators that this client already knows.", err)
+		sayAllowed(a, rules, nil)
+		return cluster, nil
+	case err != nil:
+		return cluster, err
+	}
+	projects := []protocol.ProjectView{}
+	if err := r.GetJSON(ctx, protocol.PathProjects, &projects, nil); err != nil {
+		return view.Cluster, nil // the client learns about the projects later
+	}
+	projects = slices.DeleteFunc(projects, func(p protocol.ProjectView) bool { return task.CheckHandle(p.Name) != nil })
+	if text := missingProject(c.RefereeFor, projects); c.RefereeFor != "" && text != "" {
+		return view.Cluster, fmt.Errorf("--referee-for %s: %s A project is created with its first job, so submit a job with the same account first", c.RefereeFor, text)
+	}
+	a.Say("Cluster %s.%s", view.Cluster, callsItself(view))
+	sayAllowed(a, rules, projects)
+	return view.Cluster, nil
+}
+
+// sayAllowed prints which projects will run, and within which limits. projects lists the cluster's projects, and is nil
+// if the cluster could not be asked.
+func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
+	if rules.Paused && (rules.PausedUntil.IsZero() || time.Now().Before(rules.PausedUntil)) {
+		a.Say("The client is paused. To resume: sheaf client resume")
+	}
+	here := machine.ForTasks(0)
+	a.Say("Using up to %s at the lowest priority, and up to %s of memory per task, the client will run:", terminal.Plural(rules.Cores, "core"), quantity.BytesText(here.Offers(&rules)))
+	for _, p := range projects {
+		if rules.Allows(p.Name) {
+			a.Say("    %-20s %s (by %s...)", p.Name, summaryOf(p), p.Owner.String()[:12])
+		}
+	}
+	switch {
+	case rules.AllowAll && projects == nil:
+		a.Say("    every project of the cluster, because you allowed all projects.")
+	case rules.AllowAll && len(projects) == 0:
+		a.Say("    every future project, because you allowed all. The cluster has none yet.")
+	case rules.AllowAll:
+		a.Say("    and every future project, because you allowed all projects.")
+	case len(rules.Allow) == 0:
+		text := "nothing: you have not allowed any projects."
+		if projects != nil {
+			text += " Available projects: " + projectNames(projects) + "."
+		}
+		a.Say("    %s You can allow projects while the client is running: sheaf client allow NAME (or all).", text)
+	}
+	named := slices.Concat(rules.Allow, rules.Native)
+	slices.Sort(named)
+	for _, name := range slices.Compact(named) {
+		if projects == nil {
+			a.Say("    %s", name)
+		} else if text := missingProject(name, projects); text != "" {
+			a.Say("    %-20s %s", name, text)
+		}
+	}
+	if len(rules.Native) > 0 {
+		a.Say("Native programs, which are isolated only by the kernel, are allowed for %s.", strings.Join(rules.Native, ", "))
+	}
+	if rules.When.Card.Allowed {
+		a.Say("Tasks may multiply matrices on the GPU. To turn that off: sheaf client set gpu=no")
+	}
+	if len(rules.Weights) > 0 {
+		a.Say("Work is divided by weight: %s.", control.WeightsText(rules.Weights))
+	}
+	if text := rules.When.About(); text != "" {
+		a.Say("When: %s. To change this, use sheaf client preset or sheaf client set.", text)
+	}
+	for _, text := range limitWarnings(rules, here) {
+		a.Say("%s", text)
+	}
+}
+
+// limitWarnings returns warnings about limits that the owner probably did not intend.
+func limitWarnings(rules plan.Rules, m *plan.Machine) (texts []string) {
+	if text := coresWarning(m.Cores, rules.Cores); text != "" {
+		texts = append(texts, text)
+	}
+	if text := memoryWarning(m, rules.Memory); text != "" {
+		texts = append(texts, text)
+	}
+	if rules.Memory < publisher.DefaultMemory {
+		texts = append(texts, fmt.Sprintf("The client only gets tasks that fit this low memory limit. Most jobs ask for %s. Offer more with --memory.", quantity.BytesText(publisher.DefaultMemory)))
+	}
+	return texts
+}
+
+// memoryWarning returns a warning if the owner offers more memory than tasks can get, and "" otherwise.
+func memoryWarning(m *plan.Machine, offered uint64) string {
+	if m.Memory == 0 || offered <= m.Memory {
+		return ""
+	}
+	return fmt.Sprintf("This machine has only %s available for tasks, so no task can use more than that.", quantity.BytesText(m.Memory))
+}
+
+// coresWarning returns a warning if the owner offers more CPUs than the machine has, and "" otherwise.
+func coresWarning(processors, offered int) string {
+	if offered <= processors {
+		return ""
+	}
+	return fmt.Sprintf("This machine has %s, so it runs no more tasks than that at once.", terminal.Plural(processors, "CPU"))
+}
+
+// missingProject returns a warning with a suggestion if the cluster has no project of this name, and "" otherwise.
+func missingProject(name string, projects []protocol.ProjectView) string {
+	var names []string
+	for _, p := range projects {
+		if p.Name == name {
+			return ""
+		}
+		names = append(names, p.Name)
+	}
+	text := "this cluster has no such project yet"
+	if meant := yamlfile.Nearest(name, names); meant != "" {
+		return text + "; did you mean " + meant + "?"
+	}
+	return text + "; it has " + projectNames(projects) + "."
+}
+
+// projectNames lists the first 20 projects, or says that there are none.
+func projectNames(projects []protocol.ProjectView) string {
+	var names []string
+	for _, p := range firstN(projects, 20) {
+		names = append(names, p.Name)
+	}
+	return cmp.Or(strings.Join(names, ", "), "none yet")
+}

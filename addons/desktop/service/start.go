@@ -1,0 +1,75 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/addons/desktop/startup"
+	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
+	"github.com/sheafgrid/sheaf/addons/desktop/update"
+)
+
+// Managed returns a context that is cancelled when the owner or a supervisor stops this process. Service managers send
+// signals, which cancel ctx itself.
+func Managed(ctx context.Context) context.Context {
+	ctx = supervise.Obey(ctx)
+	if os.Getenv(update.TrialMark) != "" {
+		return ctx // exiting during a trial would count against the new version
+	}
+	return control.Stoppable(ctx)
+}
+
+// Start starts an installed service, and waits for the client to answer.
+func (u *Unit) Start(ctx context.Context) error {
+	if err := u.start(ctx); err != nil {
+		return err
+	}
+	if err := supervise.WaitForStart(ctx, u.Data); err != nil {
+		return fmt.Errorf("the service was started, but the client is not responding (%w); check the service's log: %s", err, u.Logs())
+	}
+	return nil
+}
+
+// StartInBackground saves the rules, starts this program as a supervised client, and waits for it to answer.
+func StartInBackground(ctx context.Context, data string, args []string, ownRules RulesFunc) error {
+	if IsForeign(data) {
+		return fmt.Errorf("%s belongs to another user; run this command as that user", data)
+	}
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	if err := ownRules.save(data); err != nil {
+		return err
+	}
+	c := supervise.Client{Program: program, Dir: data, Args: args}
+	err = c.Start(ctx)
+	if err != nil {
+		return err
+	}
+	err = startup.Remember(c)
+	if err != nil {
+		return fmt.Errorf("the client is running, but its flags could not be saved for the next start: %w", err)
+	}
+	return nil
+}
+
+// Stop stops the client in a data directory, however it was started, and reports whether it was running.
+func Stop(ctx context.Context, data string) (wasRunning bool, err error) {
+	if u := Of(data); u != nil {
+		asking, cancel := context.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+		_, silent := control.Ask(asking, data, nil)
+		if errors.Is(silent, control.ErrForeign) {
+			return true, fmt.Errorf("%w. Try: %s", control.ErrForeign, u.Command("stop"))
+		}
+		wasRunning = !errors.Is(silent, control.ErrNotRunning) || supervise.Active(data)
+		err = u.stop(ctx)
+	}
+	stopped, stopErr := supervise.Stop(ctx, data)
+	return wasRunning || stopped, errors.Join(err, stopErr)
+}

@@ -1,0 +1,46 @@
+package steer
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/addons/desktop/machine"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
+)
+
+// Serve calls Run, and meanwhile keeps the diary, watches the rules file, handles system sleep and answers the control
+// socket. If notify is set, it also shows desktop notifications. Each extra function runs in its own goroutine, and
+// must return when its context is done. Serve returns when all of them have.
+func (c *Client) Serve(ctx context.Context, notify bool, extra ...func(context.Context)) error {
+	var background sync.WaitGroup
+	defer background.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	if notify {
+		extra = append(extra, c.notify)
+	}
+	for _, f := range append(extra, c.Tally, c.watchRules, c.keepDiary, c.keepAwake) {
+		background.Go(func() { f(ctx) })
+	}
+	background.Go(func() { machine.FollowSleep(ctx, c) })
+	background.Go(func() {
+		listener, err := control.Listen(c.Config.Dir)
+		for fsutil.IsBusy(err) && pace.Sleep(ctx, time.Second) {
+			listener, err = control.Listen(c.Config.Dir)
+		}
+		if err == nil {
+			err = control.Serve(ctx, listener, c)
+		}
+		if err != nil {
+			c.Config.Logger.Warn("the control socket failed, so other commands cannot control this client", "error", err)
+		}
+	})
+	err := c.Run(ctx)
+	if err != nil && ctx.Err() == nil && notify {
+		c.NotifyEnd(ctx, machine.Notify, err)
+	}
+	return err
+}

@@ -1,0 +1,157 @@
+package environments
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+)
+
+// distributions has the well-known packages whose names differ from those of their modules.
+var distributions = map[string]string{
+	"Bio": "biopython", "Crypto": "pycryptodome", "OpenGL": "pyopengl", "PIL": "pillow", "absl": "absl-py", "allel": "scikit-allel",
+	"attr": "attrs", "bayes_opt": "bayesian-optimization", "bs4": "beautifulsoup4", "community": "python-louvain",
+	"cv2": "opencv-python-headless", "dateutil": "python-dateutil", "docx": "python-docx", "dotenv": "python-dotenv",
+	"faiss": "faiss-cpu", "fitz": "pymupdf", "git": "gitpython", "hydra": "hydra-core", "imblearn": "imbalanced-learn",
+	"mpl_toolkits": "matplotlib", "osgeo": "gdal", "ot": "pot", "pkg_resources": "setuptools<80", "distutils": "setuptools",
+	"pylab": "matplotlib", "pyro": "pyro-ppl", "pysat": "python-sat", "pywt": "pywavelets", "ruamel": "ruamel-yaml",
+	"skbio": "scikit-bio", "skfem": "scikit-fem", "skimage": "scikit-image", "sklearn": "scikit-learn",
+	"skopt": "scikit-optimize", "umap": "umap-learn", "yaml": "pyyaml", "z3": "z3-solver",
+}
+
+// nativeOnly lists the standard library's modules that are not in cpython.Portable.
+const nativeOnly = `aifc antigravity asynchat asyncio asyncore audioop bdb cProfile cgi cgitb chunk code codeop compileall
+	crypt ctypes curses dbm ensurepip faulthandler fcntl ftplib genericpath grp http idlelib imaplib imghdr imp importlib
+	lib2to3 lzma mailbox mailcap mmap modulefinder msilib msvcrt netrc nis nntplib nt ntpath nturl2path opcode ossaudiodev
+	pickletools pipes pkgutil plistlib poplib posix profile pstats pty pwd py_compile pyclbr pydoc pyexpat quopri readline
+	resource rlcompleter runpy sched select selectors shelve signal site smtpd smtplib sndhdr socket socketserver spwd
+	sqlite3 sre_compile sre_constants sre_parse ssl stringprep subprocess sunau symtable sysconfig syslog tabnanny
+	telnetlib termios this threading tkinter trace tracemalloc tty turtle urllib uu venv webbrowser winreg winsound
+	wsgiref xdrlib xmlrpc zipapp zipimport zoneinfo`
+
+// Distribution returns the likely name of the package that provides a module, or "" for the standard library.
+func Distribution(module string) string {
+	standard := slices.Contains(cpython.Portable, module) || slices.Contains(strings.Fields(nativeOnly), module)
+	if standard && module != "numpy" || strings.HasPrefix(module, "_") {
+		return ""
+	}
+	return cmp.Or(distributions[module], strings.ReplaceAll(strings.ToLower(module), "_", "-"))
+}
+
+// Distributions returns the packages for some modules, sorted and without repeats.
+func Distributions(modules []string) (packages []string) {
+	for _, module := range modules {
+		if name := Distribution(module); name != "" {
+			packages = append(packages, name)
+		}
+	}
+	slices.Sort(packages)
+	return slices.Compact(packages)
+}
+
+// FindFile returns the first requirements file in the directories, which are relative to root, or "".
+func FindFile(root string, dirs ...string) string {
+	for _, dir := range dirs {
+		for _, name := range []string{"requirements.txt", "environment.yml", "environment.yaml", "pyproject.toml"} {
+			file := filepath.Join(dir, name)
+			full := file
+			if !filepath.IsAbs(file) {
+				full = filepath.Join(root, file)
+			}
+			if listsPackages(full) {
+				return file
+			}
+		}
+	}
+	return ""
+}
+
+// listsPackages is false for a missing file, and for a pyproject.toml that only configures tools.
+func listsPackages(file string) bool {
+	text, err := fsutil.ReadSmall(context.Background(), file, 1<<20)
+	return err == nil && (filepath.Ext(file) != ".toml" || bytes.Contains(text, []byte("dependencies")))
+}
+
+// MissingModule returns the top-level module that Python could not import according to its standard error, or "".
+func MissingModule(stderr string) string {
+	return cmp.Or(lastMatch(`No module named '(\w+)'`, stderr), lastMatch(`Import (pyarrow). failed`, stderr), lastMatch(`requires (scipy)`, stderr))
+}
+
+// WouldHelp reports whether a script's standard error shows a limitation of WebAssembly that environments do not have.
+func WouldHelp(stderr string) bool {
+	const limitations = `(No module named '|runs its workers one after another|does not support processes|module 'os' has no attribute|` +
+		`can't start new thread|Could not determine home|Import pyarrow|numba does not compile|requires scipy|` +
+		`unknown encoding: |coder libtiff not available|KeyError: 'WEBP'|name '_imagingft'|` +
+		`invalid file name in .*: found|(?:directory: '|Error: )\.\./[^.])`
+	return lastMatch(limitations, stderr) != ""
+}
+
+// lastMatch compiles its pattern late, because every sandbox would otherwise pay for that at its start.
+func lastMatch(pattern, text string) string {
+	all := regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1)
+	if all == nil {
+		return ""
+	}
+	return all[len(all)-1][1]
+}
+
+// outdatedUse returns the installed top-level module in which Python did not find a name, or "".
+func outdatedUse(stderr string) string {
+	const wellKnown = `(numpy|scipy|pandas|sklearn|skimage|matplotlib|networkx|numba|torch|jax|tensorflow|keras)` // others may be the user's own
+	const oldPandas = `((?:Frame|Series)' object has no attribute '(?:append|applymap|ix|iteritems|as_matrix|mad)'|` +
+		`(?:(?:NDFrame|DataFrame|Series)\.\w+|read_csv)\(\) got an unexpected keyword)`
+	if lastMatch(oldPandas, stderr) != "" {
+		return "pandas"
+	}
+	return cmp.Or(
+		lastMatch(`cannot import name .*/site(?:-packages)?/(\w+)`, stderr),
+		lastMatch(`(?:No module named|AttributeError: module) '`+wellKnown+`[.']`, stderr),
+		strings.ToLower(lastMatch(`was removed in the (NumPy)`, stderr)),
+	)
+}
+
+// VersionAdvice explains a name that one of the large runtimes' libraries does not have, or returns "".
+func VersionAdvice(stderr string) string {
+	module := outdatedUse(stderr)
+	i := slices.IndexFunc(cpython.Libraries, func(l cpython.Library) bool { return slices.Contains(l.Modules, module) })
+	if i < 0 || MissingModule(stderr) != "" {
+		return ""
+	}
+	return fmt.Sprintf("WebAssembly has %s %s. If the code was written for another version, name it with --requirements, or as in --with '%[1]s==VERSION'.",
+		Distribution(module), cpython.Libraries[i].Version)
+}
+
+// Advice says what to do about a task that failed in an environment, going by its standard error, or returns "".
+func Advice(stderr string) string {
+	if module := MissingModule(stderr); Distribution(module) != "" {
+		return fmt.Sprintf("The environment has no module %s. Add its package, probably %s, to the requirements. If it is your own code, make it an input.", module, Distribution(module))
+	}
+	if strings.Contains(stderr, "only 0-dimensional arrays can be converted") {
+		return "If the array has one element, the code was written for an older numpy. Try --with 'numpy<2.4'."
+	}
+	if module := outdatedUse(stderr); Distribution(module) != "" {
+		return fmt.Sprintf("The code may have been written for another version of %s. If so, require that version, as in --with '%[1]s==VERSION'.", Distribution(module))
+	}
+	if name := lastMatch(`there is no package called .([\w.]+)`, stderr); name != "" {
+		return fmt.Sprintf("The environment has no R package %s. Add r-%s to the requirements.", name, strings.ToLower(name))
+	}
+	const buildTool = `(?:make|cc|gcc|[cg]\+\+|gfortran)`
+	if lastMatch(`( `+buildTool+`: (?:command not found|No such file)|No such file or directory: '`+buildTool+`')`, stderr) != "" {
+		return "The task compiles code, but the environment lacks the tools. List make, gcc and gxx (or gfortran) in an environment.yml."
+	}
+	if name := lastMatch(`([\w.+-]+): command not found`, stderr); name != "" {
+		return fmt.Sprintf("The environment has no command %s. List its conda package in an environment.yml.", name)
+	}
+	if lastMatch(`(?i)(can(not|'t) allocate|out of memory|memoryerror|MiB of memory|bad_alloc|memory allocation|failed to map segment|cannot map zero-fill)`, stderr) != "" {
+		return "The task needs more memory. Raise the limit with --memory, or with limits.memory in a job file, to at most 4GiB."
+	}
+	return image.Advice(stderr)
+}

@@ -1,0 +1,94 @@
+package environments_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+)
+
+func TestFitsWebAssembly(t *testing.T) {
+	for _, c := range []struct {
+		script, file string
+		want         bool
+	}{
+		{"import numpy as np, math", "numpy>=2\nscipy==1.11", true},
+		{"import numpy", "numpy==2.2.6", true},
+		{"import random  # import scipy", "numpy==1.26.4", true},
+		{"import numpy", "numpy==1.26.4", false},
+		{"import numpy", "dependencies: [numpy=1.26]", false},
+		{"import numpy", "dependencies: [numpy=2.2, python=3.11]", true},
+		{"import math", "dependencies: [python=3.12]", false},
+		{"try:\n  import numba\nexcept ImportError: pass", "numba", false},
+		{"def f():\n  from scipy import stats", "scipy", false},
+		{"import pickle\npickle.load(f)", "scikit-learn", false},
+		{"import numpy\nnumpy.seterr(over='raise')", "numpy", false},
+		{"import numpy\nnumpy.seterr(over='ignore')", "numpy", true},
+		{"import numpy\nnumpy.ones(3, 'longdouble')", "numpy", false},
+		{"import multiprocessing as mp\nclass Worker(mp.Process): pass", "numpy", false},
+		{"import subprocess", "numpy", false},
+	} {
+		file := filepath.Join(t.TempDir(), "needs")
+		if err := os.WriteFile(file, []byte(c.file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		spec, err := environments.Sources{File: file}.Read(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		script := &cpython.Script{Name: "a.py", Files: cpython.Files{"a.py": []byte(c.script)}}
+		if got := environments.FitsWebAssembly(spec, script); got != c.want {
+			t.Errorf("%q with %q: got %v, want %v", c.script, c.file, got, c.want)
+		}
+	}
+}
+
+func TestReliesOnSteps(t *testing.T) {
+	for source, want := range map[string]bool{
+		"def steps():\n  yield  # steps()":          true,
+		"def steps():\n  yield from model.steps(3)": true,
+		"def steps():\n  yield\nlist(steps())":      false,
+		"def steps(): return 3":                     false,
+	} {
+		script := &cpython.Script{Name: "a.py", Files: cpython.Files{"a.py": []byte(source)}}
+		if got := script.ReliesOnSteps(); got != want {
+			t.Errorf("%q: got %v, want %v", source, got, want)
+		}
+	}
+}
+
+func TestAdviceNamesTheRemedy(t *testing.T) {
+	for stderr, want := range map[string]string{
+		"ModuleNotFoundError: No module named 'sklearn'":  "scikit-learn",
+		"there is no package called ‘data.table’":         "r-data.table",
+		"No module named 'sklearn.linear_model.logistic'": "another version of scikit-learn",
+		"No module named 'pkg_resources'":                 "setuptools<80",
+		"sh: line 1: make: command not found":             "gxx",
+		"No such file or directory: 'g++'":                "gxx",
+		"only 0-dimensional arrays can be converted":      "older numpy",
+		"run.sh: line 2: bc: command not found":           "no command bc",
+		"DefaultCPUAllocator: can't allocate memory":      "--memory",
+	} {
+		if got := environments.Advice(stderr); !strings.Contains(got, want) {
+			t.Errorf("%q: got %q, want %q in it", stderr, got, want)
+		}
+	}
+}
+
+func TestVersionAdvice(t *testing.T) {
+	for stderr, want := range map[string]string{
+		"ImportError: cannot import name 'simps' from 'scipy.integrate' (/site/scipy/integrate/__init__.pyc)": "has scipy 1.",
+		"ModuleNotFoundError: No module named 'sklearn.cross_validation'":                                     "'scikit-learn==VERSION'",
+		"ModuleNotFoundError: No module named 'scipy'":                                                        "",
+		"AttributeError: 'DataFrame' object has no attribute 'append'":                                        "has pandas 3.",
+		"AttributeError: module 'model' has no attribute 'run'":                                               "",
+	} {
+		got := environments.VersionAdvice(stderr)
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", stderr, got, want)
+		}
+	}
+}

@@ -1,0 +1,147 @@
+// Package environments turns requirements into a container image. Its subpackages read the requirements, resolve them
+// to a lock, and build the lock's layers. This package connects them, and decides whether a script needs an image.
+package environments
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/sheafgrid/sheaf/addons/environments/layers"
+	"github.com/sheafgrid/sheaf/addons/environments/lock"
+	"github.com/sheafgrid/sheaf/addons/environments/requirements"
+	"github.com/sheafgrid/sheaf/addons/environments/resolve"
+	"github.com/sheafgrid/sheaf/addons/environments/tools"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+)
+
+// Options configures Build.
+type Options struct {
+	Python   string                             // a minor version, or ""
+	Prefer   []string                           // NAME==VERSION
+	Upgrade  bool                               // ignore the versions that were chosen last time
+	Progress func(step string, done, total int) // total is 0 for a step that cannot be counted
+}
+
+// Environment is an image and the packages in it.
+type Environment struct {
+	*layers.Image
+	Lock  *lock.Lock
+	Notes []string // for the user
+
+	named []string // the packages that the requirements list
+}
+
+// Build resolves and builds an environment, or finds it in the user's cache.
+func Build(ctx context.Context, spec *requirements.Spec, o Options) (*Environment, error) {
+	var reporting sync.Mutex // Python is installed while layers are built
+	progress := func(step string, done, total int) {
+		reporting.Lock()
+		defer reporting.Unlock()
+		o.Progress(step, done, total)
+	}
+	box := &tools.Box{Dir: userdir.Work("environments"), Progress: func(step string) { progress(step, 0, 0) }}
+	prefer := map[string]string{}
+	for _, pin := range o.Prefer {
+		name, version, _ := strings.Cut(pin, "==")
+		prefer[name] = version
+	}
+	spec = new(*spec)
+	spec.PreferredPython = cmp.Or(prefer["python"], spec.PreferredPython)
+	delete(prefer, "python")
+	resolved, err := resolve.Resolve(ctx, box, spec, resolve.Options{
+		Base: layers.Base, Python: o.Python, Prefer: prefer, Refresh: o.Upgrade, TrustLock: os.Getenv("SHEAF_TRUST_LOCK") == "1",
+	})
+	if err != nil {
+		return nil, err
+	}
+	img, err := layers.Build(ctx, resolved.Lock, layers.Options{
+		Dir: userdir.Work("layers"), Tools: box, Indexes: spec.AllIndexes(), Progress: progress,
+	})
+	if err != nil {
+		return nil, err
+	}
+	img.Environment = withArchive(img.Environment)
+	return &Environment{Image: img, Lock: resolved.Lock, Notes: slices.Concat(resolved.Notes, img.Notes), named: append(localProjects(resolved.Lock), names(spec)...)}, nil
+}
+
+// withArchive puts the job's own packages on Python's search path, as the WebAssembly runtime does.
+func withArchive(variables []string) []string {
+	const name, archive = "PYTHONPATH=", "/in/" + cpython.ArchiveName
+	i := slices.IndexFunc(variables, func(v string) bool { return strings.HasPrefix(v, name) })
+	if i < 0 {
+		return append(variables, name+archive)
+	}
+	variables[i] += ":" + archive
+	return variables
+}
+
+// localProjects returns the names that lines such as "-e ." stand for.
+func localProjects(l *lock.Lock) (list []string) {
+	for _, p := range l.Private() {
+		if filepath.IsAbs(p.Private) {
+			list = append(list, p.Name)
+		}
+	}
+	return list
+}
+
+func names(spec *requirements.Spec) (list []string) {
+	for _, r := range spec.Pip {
+		list = append(list, r.Name)
+	}
+	for _, r := range spec.Conda {
+		list = append(list, r.Name)
+	}
+	return list
+}
+
+// Summary names the environment's main packages.
+func (e *Environment) Summary() string { return Summary(e.Lock, e.named...) }
+
+// Summary names a few of a lock's packages with their versions: the interpreter, those in first (by default, the
+// wheels), and well-known ones.
+func Summary(l *lock.Lock, first ...string) string {
+	const most = 6
+	versions := map[string]string{}
+	for _, p := range slices.Concat(l.Conda, l.Wheels) {
+		versions[p.Name] = p.Version
+	}
+	if len(first) == 0 {
+		for _, p := range l.Wheels {
+			first = append(first, p.Name)
+		}
+	}
+	known := strings.Fields("pytorch torch jax numba scikit-learn pandas scipy numpy")
+	if len(first) >= most { // a long list is mostly dependencies
+		first = slices.Concat(known, first)
+	}
+	var shown []string
+	for _, name := range slices.Concat([]string{"python", "r-base"}, first, known) {
+		if versions[name] != "" && len(shown) < most {
+			shown = append(shown, name+" "+versions[name])
+			delete(versions, name)
+		}
+	}
+	if len(shown) == 0 {
+		return terminal.Plural(len(versions), "package")
+	}
+	return strings.Join(shown, ", ") + " and " + terminal.Plural(len(versions), "other package")
+}
+
+// Interpreter returns the command that runs a script in an environment, or "" if the file is not a script.
+func Interpreter(file string) string {
+	return map[string]string{".py": "python", ".r": "Rscript", ".sh": "bash"}[strings.ToLower(filepath.Ext(file))]
+}
+
+// RunsScript reports whether a command starts with an interpreter and a script for it.
+func RunsScript(command []string) bool {
+	return len(command) > 1 && command[0] == Interpreter(command[1]) && path.Dir(command[1]) == "."
+}

@@ -1,0 +1,220 @@
+package requirements
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/BurntSushi/toml"
+
+	"github.com/sheafgrid/sheaf/addons/environments/index"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
+)
+
+type pyproject struct {
+	Project struct {
+		Name         string
+		Python       string `toml:"requires-python"`
+		Dependencies []string
+		Optional     map[string][]string `toml:"optional-dependencies"`
+		Dynamic      []string
+	}
+	BuildSystem *struct{} `toml:"build-system"`
+	Tool        struct {
+		UV     uvTable
+		Poetry poetryTable
+	}
+}
+
+type uvTable struct {
+	index.UV
+	Package      *bool
+	Sources      map[string]any
+	Constraints  []string `toml:"constraint-dependencies"`
+	Overrides    []string `toml:"override-dependencies"`
+	ExcludeNewer string   `toml:"exclude-newer"`
+	Prerelease   string
+}
+
+// table is a TOML table that describes one dependency.
+type table map[string]any
+
+func (t table) text(key string) string {
+	text, _ := t[key].(string)
+	return text
+}
+
+// tables returns the alternatives for a dependency, which may be written as a version, a table or a list of tables.
+func tables(value any) (all []table) {
+	switch value := value.(type) {
+	case string:
+		all = []table{{"version": value}}
+	case map[string]any:
+		all = []table{value}
+	case []map[string]any:
+		for _, element := range value {
+			all = append(all, element)
+		}
+	case []any:
+		for _, element := range value {
+			all = append(all, tables(element)...)
+		}
+	}
+	return all
+}
+
+// source returns the path or URL that a table names, in pip's syntax, or "". uv and Poetry use the same keys.
+func (t table) source(dir string) string {
+	source := cmp.Or(t.text("url"), index.Locate(dir, t.text("path")))
+	if git := strings.TrimPrefix(t.text("git"), "git+"); git != "" {
+		if !index.IsRemote(git) {
+			git = "ssh://" + strings.Replace(git, ":", "/", 1)
+		}
+		source = strings.TrimSuffix("git+"+git+"@"+cmp.Or(t.text("rev"), t.text("tag"), t.text("branch")), "@")
+	}
+	if t.text("subdirectory") != "" && index.IsRemote(source) {
+		source += "#subdirectory=" + t.text("subdirectory")
+	}
+	return source
+}
+
+func decodeTOML(text string, into any) error {
+	_, err := toml.Decode(text, into)
+	if err != nil {
+		return fmt.Errorf("invalid TOML: %s", index.Redact(strings.TrimPrefix(err.Error(), "toml: ")))
+	}
+	return nil
+}
+
+func readTOML(ctx context.Context, path string, into any) error {
+	text, err := readText(ctx, path)
+	if err != nil {
+		return err
+	}
+	err = decodeTOML(text, into)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
+}
+
+func (r *reader) pyproject(ctx context.Context, text string) error {
+	var p pyproject
+	err := decodeTOML(text, &p)
+	if err != nil {
+		return err
+	}
+	dir := index.Locate(filepath.Dir(r.Path), ".")
+	listed := p.Project.Dependencies != nil || p.Tool.Poetry.Dependencies != nil
+	computed := slices.Contains(p.Project.Dynamic, "dependencies") || fsutil.Exists(filepath.Join(dir, "setup.py")) || fsutil.Exists(filepath.Join(dir, "setup.cfg"))
+	switch {
+	case !listed && computed || p.isPackage(dir, text):
+		r.Pip = append(r.Pip, Requirement{Name: Normalize(p.name()), Source: dir})
+	case !listed && p.name() == "":
+		return errors.New("no dependencies are listed; add them under [project], or name a requirements.txt instead")
+	case p.BuildSystem != nil && cmp.Or(p.Tool.UV.Package, p.Tool.Poetry.PackageMode) == nil:
+		r.note("Installing only the dependencies in %s. To install the project's own modules too, set package = true under [tool.uv].", r.Path)
+	}
+	w, err := r.findWorkspace(ctx, dir)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(r.requirePython(p.Project.Python), r.dependencies(ctx, p.Project.Dependencies, uvProject{p.Tool.UV, dir, w}), r.poetry(ctx, p))
+	if err != nil {
+		return err
+	}
+	return r.lockedVersions(ctx, filepath.Join(cmp.Or(w.root, dir), "uv.lock"), filepath.Join(dir, "poetry.lock"), filepath.Join(dir, "pdm.lock"))
+}
+
+func (p pyproject) name() string { return cmp.Or(p.Project.Name, p.Tool.Poetry.Name) }
+
+// required returns the dependencies under [project], including those of extras such as "[plot,fast]".
+func (p pyproject) required(extras string) []string {
+	return slices.Concat(p.Project.Dependencies, inExtras(p.Project.Optional, extras))
+}
+
+func hasExtra(extras, name string) bool {
+	return slices.Contains(strings.Split(Normalize(strings.Trim(extras, "[]")), ","), Normalize(name))
+}
+
+func inExtras(optional map[string][]string, extras string) (lines []string) {
+	for _, name := range slices.Sorted(maps.Keys(optional)) {
+		if hasExtra(extras, name) {
+			lines = append(lines, optional[name]...)
+		}
+	}
+	return lines
+}
+
+// isPackage reports whether the project has code of its own to install. Many only use the file to list dependencies.
+func (p pyproject) isPackage(dir, text string) bool {
+	if explicit := cmp.Or(p.Tool.UV.Package, p.Tool.Poetry.PackageMode); explicit != nil {
+		return *explicit
+	}
+	if p.BuildSystem == nil || p.name() == "" {
+		return false
+	}
+	module := strings.ReplaceAll(Normalize(p.name()), "-", "_")
+	named := fsutil.IsDir(filepath.Join(dir, "src", module)) || fsutil.IsDir(filepath.Join(dir, module))
+	keys, _ := toml.Decode(text, &struct{}{}) // the text has been decoded before
+	configured := slices.ContainsFunc(packageSettings, func(key string) bool { return keys.IsDefined(strings.Split("tool."+key, ".")...) })
+	inSrc, _ := fs.Glob(os.DirFS(dir), "src/*/__init__.py") // the pattern is valid
+	return named || configured || len(inSrc) > 0 && p.Tool.Poetry.Name == ""
+}
+
+// packageSettings tell build backends where a project's code is.
+var packageSettings = strings.Fields(`setuptools.packages setuptools.package-dir hatch.build.packages hatch.build.targets.wheel.packages
+	hatch.build.targets.wheel.include hatch.build.targets.wheel.only-include poetry.packages flit.module pdm.build.includes uv.build-backend`)
+
+// allOf joins the markers that are not empty.
+func allOf(markers ...string) string {
+	markers = slices.DeleteFunc(markers, func(marker string) bool { return marker == "" })
+	if len(markers) < 2 {
+		return strings.Join(markers, "")
+	}
+	return "(" + strings.Join(markers, ") and (") + ")"
+}
+
+// lockedVersions reads the first of the lock files that exists. uv, Poetry and PDM list packages in the same way.
+func (r *reader) lockedVersions(ctx context.Context, paths ...string) error {
+	first := slices.IndexFunc(paths, fsutil.Exists)
+	if first < 0 {
+		return nil
+	}
+	var file struct {
+		Package []struct {
+			Name, Version string
+			Source        table
+		}
+	}
+	err := readTOML(ctx, paths[first], &file)
+	r.Locked, r.LockedFile = map[string][]string{}, filepath.Base(paths[first])
+	for _, p := range file.Package {
+		name := Normalize(p.Name)
+		_, commit, _ := strings.Cut(p.Source.text("git"), "#")
+		r.pinCommit(name, cmp.Or(commit, p.Source.text("resolved_reference")))
+		if byVersion.MatchString(name + "==" + p.Version) {
+			r.Locked[name] = append(r.Locked[name], variantSuffix.ReplaceAllString(p.Version, ""))
+		}
+	}
+	return err
+}
+
+// GitSource captures the repository, the revision and the fragment of a URL like git+https://host/path@v1#egg=name.
+var GitSource = lazyregexp.New(`^git\+((?:https?|ssh|git|file)://[^/]*/[^@#]+)(?:@(\w[^#]*))?(#.*)?$`)
+
+func (r *reader) pinCommit(name, commit string) {
+	for i, q := range r.Pip {
+		if m := GitSource.FindStringSubmatch(q.Source); m != nil && q.Name == name && commit != "" {
+			r.Pip[i].Source = "git+" + m[1] + "@" + commit + m[3]
+		}
+	}
+}

@@ -1,0 +1,157 @@
+package resolve
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/addons/environments/index"
+	"github.com/sheafgrid/sheaf/addons/environments/lock"
+	"github.com/sheafgrid/sheaf/addons/environments/requirements"
+	"github.com/sheafgrid/sheaf/addons/environments/tools"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
+)
+
+// project is the wheel for a requirement that names a path, a URL or a Git repository.
+type project struct {
+	Wheel       lock.Package
+	Metadata    string   // a checksum of the wheel's metadata
+	Names       []string // of the wheel's files and directories, sorted
+	Fingerprint string   // of the local files that went into it
+
+	source string
+}
+
+var (
+	archiveName   = lazyregexp.New(`\.(whl|zip|tar\.gz)$`)
+	fragmentHash  = lazyregexp.New(`[#&]sha256=([0-9a-f]{64})`)
+	requiresLogin = lazyregexp.New(`(?m)^Requires-Dist:.*https?://[^/\s]*@`)
+	subdirectory  = lazyregexp.New(`[#&]subdirectory=([^&]+)`)
+)
+
+// buildProjects prepares the wheels for direct requirements, whose dependencies are unknown until then.
+func (r *resolver) buildProjects(ctx context.Context, list []requirements.Requirement) error {
+	for i, q := range list {
+		if q.Source == "" || q.Marker != "" && index.IsRemote(q.Source) { // uv decides whether the marker applies
+			continue
+		}
+		pythons, err := r.allowedPythons()
+		if err != nil {
+			return err
+		}
+		p, err := r.project(ctx, minor(pythons[0]), q)
+		if removedFromPython.MatchString(toolOutput(err)) {
+			p, err = r.project(ctx, lastWithDistutils, q)
+		}
+		if err != nil {
+			return err
+		}
+		list[i].Name = p.Wheel.Name
+		r.projects[p.Wheel.Name] = p
+	}
+	return nil
+}
+
+// lastWithDistutils is the last version of Python with the modules that old setup.py files use.
+const lastWithDistutils = "3.11"
+
+// directWheel returns the wheel for a package that uv found at a path or URL.
+func (r *resolver) directWheel(ctx context.Context, python, name string, f pipFile) (lock.Package, error) {
+	source := index.Locate(r.dir, cmp.Or(f.URL, f.Path))
+	if p, ok := r.projects[name]; ok && fsutil.SameFile(source, p.Wheel.Location) {
+		return p.Wheel, nil
+	}
+	if f.Commit != "" {
+		source = "git+" + f.URL + "@" + f.Commit
+	}
+	if f.Subdirectory != "" {
+		source += "#subdirectory=" + f.Subdirectory
+	}
+	p, err := r.project(ctx, python, requirements.Requirement{Name: name, Source: source})
+	return p.Wheel, err
+}
+
+// project returns a cached wheel unless local files have changed. Remote sources are fetched again only on a refresh.
+func (r *resolver) project(ctx context.Context, python string, q requirements.Requirement) (p project, err error) {
+	snapshot, err := takeSnapshot(ctx, q.Source) // before the build, so that an edit during it is noticed next time
+	if err != nil {
+		return p, err
+	}
+	file := r.cacheFile("builds", q.Source, q.Hashes)
+	found := load(ctx, file, &p)
+	if !found || r.options.Refresh || r.box.Cached(p.Wheel) == "" || p.Fingerprint != snapshot.fingerprint(p.Names) {
+		p, err = r.newProject(ctx, python, q)
+		if err != nil {
+			return p, err
+		}
+		p.Fingerprint = snapshot.fingerprint(p.Names)
+		err = save(file, p)
+	}
+	p.source, p.Wheel.Location = q.Source, r.box.Cached(p.Wheel)
+	if p.Wheel.URL == "" {
+		p.Wheel.Private = index.Redact(q.Source)
+	}
+	return p, err
+}
+
+func (r *resolver) newProject(ctx context.Context, python string, q requirements.Requirement) (p project, err error) {
+	p.Wheel, err = r.obtain(ctx, q)
+	if err != nil {
+		return p, err
+	}
+	if !strings.HasSuffix(p.Wheel.File, ".whl") {
+		r.box.Report("Building a wheel for %s", cmp.Or(q.Name, index.Redact(q.Source)))
+		p.Wheel, _, err = r.build(ctx, python, p.Wheel.Location, "")
+	}
+	if failure, ok := errors.AsType[*tools.Failure](err); ok {
+		return p, &projectError{failure, index.Redact(q.Source)}
+	}
+	if err != nil {
+		return p, err
+	}
+	p.Wheel = named(p.Wheel)
+	files, err := readWheel(p.Wheel.Location, wheelInfo.MatchString)
+	metadata := files[files.info("METADATA")]
+	if requiresLogin.Match(metadata) {
+		return p, fmt.Errorf("%s has a dependency with credentials in its URL, which would end up in the image; move them to ~/.netrc", p.Wheel.Name)
+	}
+	p.Metadata = fmt.Sprintf("%x", sha256.Sum256(metadata))
+	for path := range files {
+		p.Names = append(p.Names, strings.Split(path, "/")...)
+	}
+	slices.Sort(p.Names)
+	p.Names = slices.Compact(p.Names)
+	return p, err
+}
+
+// obtain returns a package whose Location is a local directory or archive with a requirement's source.
+func (r *resolver) obtain(ctx context.Context, q requirements.Requirement) (lock.Package, error) {
+	address, _, _ := strings.Cut(q.Source, "#")
+	switch {
+	case fsutil.IsDir(q.Source):
+		if !fsutil.Exists(filepath.Join(q.Source, "pyproject.toml")) && !fsutil.Exists(filepath.Join(q.Source, "setup.py")) {
+			return lock.Package{}, fmt.Errorf("cannot install %s, which has no pyproject.toml or setup.py; correct its path in the requirements, or remove that line", q.Source)
+		}
+		return lock.Package{Location: q.Source}, nil
+	case requirements.GitSource.MatchString(q.Source):
+		dir, err := r.clone(ctx, q.Source)
+		return lock.Package{Location: dir}, err
+	case !archiveName.MatchString(index.FileName(address)) || subdirectory.MatchString(q.Source):
+		return lock.Package{}, fmt.Errorf("cannot install a package from %s; name a directory, a git+ URL, or a whole .whl, .tar.gz or .zip file", index.Redact(q.Source))
+	}
+	archive := located(lock.Package{Name: q.Name, File: index.FileName(address)}, address)
+	if m := fragmentHash.FindStringSubmatch(q.Source); m != nil {
+		archive.SHA256 = m[1]
+	}
+	archive, err := r.fetch(ctx, archive)
+	if err == nil && !r.allowsHash(archive) {
+		err = hashError(archive.File)
+	}
+	return archive, err
+}

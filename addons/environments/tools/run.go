@@ -1,0 +1,171 @@
+package tools
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/addons/environments/index"
+	"github.com/sheafgrid/sheaf/internal/platform"
+	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+)
+
+const (
+	toolTimeout = 20 * time.Minute
+	maxOutput   = 32 << 20
+	dllNotFound = 0xC0000135 // the exit code with which Windows refuses to start a program
+)
+
+// Command describes one run of a tool.
+type Command struct {
+	Args  []string
+	Dir   string
+	Env   []string // added to the user's environment
+	Stdin string
+}
+
+// inheritedSetting matches the tools' variables that concern indexes, connections and caches. Their other variables
+// describe the user's own machine and environments, so they must not affect an image.
+var (
+	toolSetting      = lazyregexp.New(`^(UV_|CONDA|MAMBA|VIRTUAL_ENV|GIT_(DIR|WORK_TREE|INDEX_FILE)=|PYTHON(PATH|HOME))`)
+	inheritedSetting = lazyregexp.New(`^(UV_(INDEX_\w+_(USERNAME|PASSWORD)|INDEX_STRATEGY|EXCLUDE_NEWER|HTTP_\w+|CONCURRENT_\w+|CACHE_DIR|OFFLINE|NATIVE_TLS|SYSTEM_CERTS|KEYRING_PROVIDER)|CONDA_PKGS_DIRS|MAMBA_(ROOT_PREFIX|SSL_NO_REVOKE))=`)
+)
+
+// UV runs uv. The project's indexes take priority over the user's.
+func (b *Box) UV(ctx context.Context, project index.Python, c Command) ([]byte, error) {
+	settings, err := b.Settings(ctx)
+	if err != nil {
+		return nil, err
+	}
+	program, err := b.uv.get(ctx, b.findUV)
+	if err != nil {
+		return nil, err
+	}
+	project.Add(settings.Python)
+	c.Env = slices.Concat(project.UVVariables(), []string{"UV_PYTHON_DOWNLOADS=never", "UV_NO_WRAP=1"}, c.Env)
+	c.Args = slices.Concat(c.Args, []string{"--color=never", "--no-progress"})
+	if project.NoIndex {
+		c.Args = append(c.Args, "--no-index")
+	}
+	return b.run(ctx, program, c)
+}
+
+// Micromamba runs micromamba with exactly the given channels, and returns its JSON output.
+func (b *Box) Micromamba(ctx context.Context, channels []string, c Command) ([]byte, error) {
+	settings, err := b.Settings(ctx)
+	if err != nil {
+		return nil, err
+	}
+	program, err := b.micromamba.get(ctx, b.findMicromamba)
+	if err != nil {
+		return nil, err
+	}
+	// This file takes the place of the user's, whose pinned and default packages are meant for other environments.
+	config := filepath.Join(c.Dir, "mambarc.yaml")
+	err = os.WriteFile(config, []byte("register_envs: false\nshortcuts: false\n"), 0o600)
+	if err != nil {
+		return nil, err
+	}
+	var addresses []string
+	for _, channel := range channels {
+		addresses = append(addresses, settings.Conda.ChannelURL(channel))
+	}
+	c.Env = slices.Concat(c.Env, []string{"CONDA_CHANNELS=" + strings.Join(addresses, ",")})
+	c.Args = slices.Concat(c.Args, []string{"--json", "--yes", "--rc-file", config})
+	if settings.Conda.Insecure() {
+		c.Args = append(c.Args, "--ssl-verify=<false>")
+	}
+	return b.run(ctx, program, c)
+}
+
+// Git runs the user's git, which must not prompt for a password.
+func (b *Box) Git(ctx context.Context, c Command) ([]byte, error) {
+	program, err := exec.LookPath("git")
+	if err != nil {
+		return nil, errors.New("git is not installed; install it, or require a released version of the package")
+	}
+	return b.run(ctx, program, c)
+}
+
+func (b *Box) run(ctx context.Context, program string, c Command) ([]byte, error) {
+	transport, err := b.transport.get(ctx, b.newTransport)
+	if err != nil {
+		return nil, err
+	}
+	name := filepath.Base(program)
+	ctx, cancel := context.WithTimeoutCause(ctx, toolTimeout, fmt.Errorf("%s did not finish in %s; %w", name, quantity.DurationText(toolTimeout), ErrNetwork))
+	defer cancel()
+	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return toolSetting.MatchString(v) && !inheritedSetting.MatchString(v) })
+	var stdout, stderr boundedBuffer
+	cmd := exec.CommandContext(ctx, program, c.Args...)
+	cmd.Env = slices.Concat(inherited, transport.variables, []string{"GIT_TERMINAL_PROMPT=0"}, c.Env)
+	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = c.Dir, strings.NewReader(c.Stdin), &stdout, &stderr
+	cmd.WaitDelay = time.Second
+	ended, err := platform.StartTethered(cmd)
+	if err == nil {
+		err = b.await(name, ended)
+	}
+	switch {
+	case err == nil:
+		return stdout, nil
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case uint32(cmd.ProcessState.ExitCode()) == dllNotFound:
+		return nil, fmt.Errorf("%s cannot start because a DLL is missing; install Microsoft's Visual C++ runtime with: winget install Microsoft.VCRedist.2015+.x64", name)
+	case cmd.ProcessState.ExitCode() <= 0:
+		return nil, fmt.Errorf("running %s: %w", name, err)
+	}
+	output := index.Redact(string(stderr) + loggedMessages(stdout))
+	cause := diagnose(output)
+	if errors.Is(cause, ErrDiskFull) { // the output only lists the consequences
+		return nil, fmt.Errorf("%s cannot write to its own cache or to %s: %w", name, b.Dir, cause)
+	}
+	if cause != nil {
+		return nil, fmt.Errorf("%s could not get the packages: %w\n%s", name, cause, excerpt(output))
+	}
+	return nil, &Failure{cmp.Or(output, err.Error())}
+}
+
+// await waits for a tool to end. Its output is hidden, so a slow tool would otherwise look like a hang.
+func (b *Box) await(tool string, ended <-chan error) error {
+	const interval = 2 * time.Minute
+	for waited := interval; ; waited += interval {
+		select {
+		case err := <-ended:
+			return err
+		case <-time.After(interval):
+			b.Report("Still waiting for %s after %s; the limit is %s", tool, quantity.DurationText(waited), quantity.DurationText(toolTimeout))
+		}
+	}
+}
+
+// loggedMessages returns the log that micromamba includes in its JSON output.
+func loggedMessages(stdout []byte) string {
+	var report struct {
+		Log []struct{ Message string } `json:"log_history"`
+	}
+	_ = json.Unmarshal(stdout, &report) // other tools, and older versions, log to standard error
+	var text strings.Builder
+	for _, entry := range report.Log {
+		message, _, _ := strings.Cut(entry.Message, "If you run into this error repeatedly") // misleading advice follows
+		text.WriteString(message + "\n")
+	}
+	return text.String()
+}
+
+// boundedBuffer keeps the first maxOutput bytes that are written to it.
+type boundedBuffer []byte
+
+func (b *boundedBuffer) Write(p []byte) (int, error) {
+	*b = append(*b, p[:min(len(p), maxOutput-len(*b))]...)
+	return len(p), nil
+}

@@ -1,0 +1,191 @@
+package porting
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/gpu"
+	"github.com/sheafgrid/sheaf/addons/porting/trial"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+func (c *taskRunCommand) Run(a *app) error {
+	if err := cmp.Or(c.parseArgs(), c.checkLimits(), c.checkOut(), c.CheckSetup()); err != nil {
+		return err
+	}
+	var inputs trial.Inputs
+	defer inputs.Close()
+	if err := inputs.Open(c.In, c.Stdin); err != nil {
+		return err
+	}
+	p, err := c.loadProgram(a, inputs.Files)
+	if err != nil {
+		return err
+	}
+	if err := c.checkProgram(p); err != nil {
+		return err
+	}
+	q := sandbox.Request{
+		Module: p.Module, Meter: p.Meter, Args: c.Args, Seed: c.Seed, Inputs: slices.Clone(inputs.Files), Stdin: inputs.Stdin,
+		Limits: task.Limits{
+			Work: c.work(), Memory: uint64(c.Memory), Output: uint64(c.Output),
+			Wall: task.Millis(c.Wall.Milliseconds()), Deadline: task.MaxDeadline,
+		},
+	}
+	if p.script != nil {
+		q.Inputs = local.WithFiles(q.Inputs, p.script.Files)
+		q.Args = slices.Insert(q.Args, 0, p.script.Path())
+	}
+	if p.environment != nil {
+		useEnvironment(&q, p.environment)
+	}
+	q.Setup = c.setup(a, q.Inputs, p.environment != nil)
+	if p.image != nil {
+		if err := c.useImage(a, &q, p.image); err != nil {
+			return err
+		}
+	}
+	return c.execute(a, p, q)
+}
+
+// setup returns the variables and directories that the program would get in a job.
+func (c *taskRunCommand) setup(a *app, inputs []sandbox.InputFile, native bool) *task.Setup {
+	job := publisher.JobFile{Dir: ".", Program: c.Program, Args: c.Args, Env: publisher.MergeEnv(c.Env), Mkdir: c.Dirs()}
+	job.Requirements.Native = native
+	dirs, warnings := job.OutputDirs(a.Context, pathsOf(inputs))
+	for _, warning := range warnings {
+		a.Warn("%s", warning)
+	}
+	return task.NewSetup(job.TaskEnv(a.Context, pathsOf(inputs)), dirs, "")
+}
+
+func pathsOf(inputs []sandbox.InputFile) (paths []string) {
+	for _, in := range inputs {
+		paths = append(paths, in.Path)
+	}
+	return paths
+}
+
+// useImage makes a request run its command in an image. The request must already have its inputs, because the command
+// may be one of them.
+func (c *taskRunCommand) useImage(a *app, q *sandbox.Request, saved *image.Saved) error {
+	path := c.Program
+	if len(q.Args) == 0 {
+		q.Args = saved.Command(nil, strings.Clone)
+	}
+	if len(q.Args) == 0 {
+		return terminal.Usagef("%s has no default command; specify one: sheaf task run %s -- COMMAND", path, terminal.ShellWord(path))
+	}
+	choice, err := saved.Choose(trial.ImageUse(q, c.ImageVersion))
+	if err != nil {
+		return explainProgram(path, err)
+	}
+	if choice.Gain != "" {
+		a.Warn("using image version 2, so that the command can %s", choice.Gain)
+	}
+	q.Module, q.Meter = choice.Encode(), choice.Meter()
+	q.Layers = func(l image.Layer) (io.ReadCloser, error) { return saved.Open(a.Context, l) }
+	if q.Setup.Sets("PATH") {
+		return nil // the sandbox looks for the command
+	}
+	return explainProgram(path, choice.CheckCommand(q.Args[0], pathsOf(q.Inputs)))
+}
+
+// execute runs the request, saves its outputs, and prints the result.
+func (c *taskRunCommand) execute(a *app, p program, q sandbox.Request) error {
+	runner, err := local.NewRunner(a.Warn)
+	if err != nil {
+		return err
+	}
+	runner.Engine = c.Engine
+	if c.GPU {
+		if runner.Card, err = bestGPU(a.Context); err != nil {
+			return fmt.Errorf("--gpu: %w", err)
+		}
+	}
+	if c.Checkpoint != "" {
+		if err := c.useCheckpoint(a, &q); err != nil {
+			return err
+		}
+	} else if c.State != "" { // the sandbox can resume only if it has a file for new checkpoints
+		scratch, err := os.MkdirTemp("", "sheaf-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(scratch)
+		q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(scratch, "state"), From: c.State, Precious: true, Every: 24 * time.Hour}
+	}
+	began := time.Now()
+	o, err := runner.Run(a.Context, q, nil)
+	if c.Contract == "" && p.Contract() == wasm.W2 && (errors.Is(err, sandbox.ErrOtherCheckpoint) || errors.Is(err, sandbox.ErrCheckpoint)) {
+		q.Meter = p.Under(wasm.W1).Meter // the checkpoint may have been written under the older contract
+		o, err = runner.Run(a.Context, q, nil)
+	}
+	if err != nil {
+		return c.explain(err)
+	}
+	took := time.Since(began)
+	if c.Out != "" {
+		if err := trial.SaveOutputs(c.Out, o); err != nil {
+			return err
+		}
+	}
+	if c.Checkpoint != "" && o.Exit != task.ExitWorkLimit { // at the work limit, the user may want to resume
+		if err := fsutil.RemoveIfExists(c.Checkpoint); err != nil {
+			return fmt.Errorf("the program finished, but its checkpoint could not be removed: %w", err)
+		}
+	}
+	return c.show(a, p, &q, o, took, runner.Card)
+}
+
+// bestGPU returns the best GPU, set up to compute every matrix product even if the CPU would be faster.
+func bestGPU(ctx context.Context) (*gpu.Lender, error) {
+	helper := gpu.Helper{Eager: true}
+	cards, err := helper.Cards(ctx)
+	if err != nil {
+		return nil, err
+	}
+	best, err := gpu.Best(cards, true)
+	if err != nil {
+		return nil, err
+	}
+	return helper.Lend(best), nil
+}
+
+// useCheckpoint makes a request write its checkpoints to the file of --checkpoint, and resume from that file.
+func (c *taskRunCommand) useCheckpoint(a *app, q *sandbox.Request) error {
+	if c.CheckpointEvery < time.Millisecond {
+		return terminal.Usagef("--checkpoint-every %s: expected 1ms or more", c.CheckpointEvery)
+	}
+	if dir := filepath.Dir(c.Checkpoint); !fsutil.IsDir(dir) {
+		return terminal.Usagef("--checkpoint %s: directory %s does not exist", c.Checkpoint, dir)
+	}
+	if info, err := os.Stat(c.Checkpoint); err == nil && !info.Mode().IsRegular() {
+		return terminal.Usagef("--checkpoint %s: not a regular file; choose another path, because the file is replaced at every checkpoint", c.Checkpoint)
+	}
+	c.Checkpoint = fsutil.Follow(c.Checkpoint)
+	inputs, err := trial.SumInputs(q.Inputs)
+	if err != nil {
+		return err
+	}
+	q.Checkpoint = &sandbox.Checkpoint{
+		Path: c.Checkpoint, From: c.State, Precious: true, Task: inputs, Every: c.CheckpointEvery,
+		Tell: func(text string) { fmt.Fprintf(a.Stderr, "The program %s.\n", text) },
+	}
+	return nil
+}

@@ -1,0 +1,39 @@
+package site
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/addons/site/web"
+	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/lab/fakenode"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type fakeNode struct{ *fakenode.Leader }
+
+func (fakeNode) Status() consensus.Status { return consensus.Status{} }
+
+// A link to /give keeps its project chosen, however many came after it.
+func TestLinksOutlastTheListOfProjects(t *testing.T) {
+	l := fakenode.New(t, 0, 0)
+	s := New(Config{Node: fakeNode{l}})
+	s.ServerPin = func() task.Digest { return task.Digest{} }
+	for n := range maxProjects {
+		l.Apply(t, &state.CreateProject{Request: l.Request(fakenode.Key(1 << 40)), Name: fmt.Sprint("later-", n)})
+	}
+	for name, want := range map[string]struct {
+		unknown bool
+		listed  int
+	}{"science": {listed: maxProjects + 1}, "later-0": {listed: maxProjects}, "none": {unknown: true, listed: maxProjects}} {
+		page, err := s.givePage(httptest.NewRequest("GET", "/give?project="+name, nil), web.Top{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := page.(web.Give).Tab; got.Unknown() != want.unknown || len(got.Projects) != want.listed {
+			t.Errorf("%s: unknown %v, %d listed, want %+v", name, got.Unknown(), len(got.Projects), want)
+		}
+	}
+}

@@ -1,0 +1,240 @@
+package site
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/addons/site/web"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// How many rows pages show.
+const (
+	maxLatestJobs   = 8 // on the first page
+	maxJobsShown    = 100
+	maxProjects     = 200
+	maxSheavesShown = 50
+	maxPeople       = 100
+	maxEntries      = 20
+)
+
+// hoursWithin is how long the home page waits for the public log. The next request resumes where this one stopped.
+const hoursWithin = time.Second
+
+func (s *Site) overviewPage(r *http.Request, top web.Top) (web.Page, error) {
+	page := s.first.Get(views.FreshFor, func() (p web.Overview) {
+		s.Node.View(func(v *state.State) {
+			p.Jobs, _ = views.LatestJobs(v, maxLatestJobs, 0)
+			p.Projects, _ = listProjects(v, maxLatestJobs)
+			p.Spread = v.Cluster().Spread
+		})
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), hoursWithin) // others wait for the same page
+		defer cancel()
+		var err error
+		if p.Hours, err = s.Views.LastHours(ctx); err != nil {
+			s.Logger.Debug("rendering the home page without its chart", "error", err)
+		}
+		return p
+	})
+	page.Top, page.Now = top, s.Views.Overview()
+	return page, nil
+}
+
+func (s *Site) jobsPage(_ *http.Request, top web.Top) (web.Page, error) {
+	page := web.Jobs{Top: top}
+	s.Node.View(func(v *state.State) { page.Jobs, page.More = views.LatestJobs(v, maxJobsShown, 0) })
+	return page, nil
+}
+
+func (s *Site) jobPage(r *http.Request, top web.Top) (web.Page, error) {
+	if chain, ok := s.Views.Chain(r.PathValue("job")); ok {
+		return s.chainPage(r, top, chain)
+	}
+	page, there := web.Job{Top: top}, s.Views.Census()
+	var sweep []sweepJob
+	err := s.Views.WithJob(r.PathValue("job"), func(v *state.State, n task.JobNumber) {
+		page.Job, sweep = views.Job(v, n, task.Key{}, there), sweepOf(v, n)
+		j, _ := v.Job(n)
+		sealed := v.Stage(j.Stages[0]).Sealed
+		from := sealed - min(sealed, maxSheavesShown) // chunks are sealed about in their order
+		v.SealedParts(j.Stages[0], from, from+2*maxSheavesShown, func(p state.Part) { page.Sheaves = append(page.Sheaves, views.Sheaf(p)) })
+		slices.Reverse(page.Sheaves)
+		page.Sheaves = page.Sheaves[:min(len(page.Sheaves), maxSheavesShown)]
+		page.More = int(sealed) - len(page.Sheaves)
+	})
+	if err == nil && !page.Job.Forgotten() {
+		page.Results = s.resultsOf(r, page.Job.Job, sweep)
+	}
+	return page, err
+}
+
+// listProjects returns up to most projects, those with running jobs first, and the number left out.
+func listProjects(v *state.State, most int) (all []web.Project, more int) {
+	running, ended := map[task.ProjectID]int{}, map[task.ProjectID]int{}
+	views.EachListed(v, func(project task.ProjectID, is state.JobState) {
+		if is == state.JobRunning {
+			running[project]++
+		} else {
+			ended[project]++
+		}
+	})
+	v.Projects(func(id task.ProjectID, _ *state.Project) {
+		one := projectOf(v, id)
+		one.Running, one.Ended = running[id], ended[id]
+		all = append(all, one)
+	})
+	slices.Reverse(all)
+	slices.SortStableFunc(all, func(a, b web.Project) int { return cmp.Compare(min(b.Running, 1), min(a.Running, 1)) })
+	shown := min(len(all), most)
+	return all[:shown], len(all) - shown
+}
+
+func projectOf(v *state.State, id task.ProjectID) web.Project {
+	p := v.Project(id)
+	return web.Project{ProjectView: views.Project(v, id), OwnerName: v.Account(p.Owner).Name, Created: p.Created}
+}
+
+func (s *Site) projectsPage(r *http.Request, top web.Top) (web.Page, error) {
+	past, err := s.Views.PastDays(r.Context())
+	if err != nil {
+		s.Logger.Debug("rendering the projects page without earlier days", "error", err)
+	}
+	page := web.Projects{Top: top}
+	s.Node.View(func(v *state.State) {
+		page.Projects, page.More = listProjects(v, maxProjects)
+		page.Weigh(past.Days, views.Shares(v))
+	})
+	return page, nil
+}
+
+func (s *Site) projectPage(r *http.Request, top web.Top) (web.Page, error) {
+	page, name := web.ProjectPage{Top: top}, r.PathValue("project")
+	found := false
+	s.Node.View(func(v *state.State) {
+		var id task.ProjectID
+		id, found = v.ProjectByName(name)
+		if !found {
+			return
+		}
+		page.Project = projectOf(v, id)
+		page.Jobs, page.More = views.LatestJobs(v, maxJobsShown, id)
+		version := task.VersionID(0)
+		v.Versions(func(one *state.Version) {
+			version++
+			_, app := v.ProgramVersion(version)
+			if app.Project != id {
+				return
+			}
+			b := web.Program{App: app.Name, Digest: one.Program, Published: one.Published}
+			if on := task.PlatformOf(one.Meter); on.Native() {
+				b.System = views.SystemName(on)
+			}
+			page.Programs = append(page.Programs, b)
+		})
+	})
+	if !found {
+		return nil, protocol.Refuse(protocol.CodeNotFound, "there is no project %q in this cluster", name)
+	}
+	slices.Reverse(page.Programs)
+	return page, nil
+}
+
+func (s *Site) peoplePage(_ *http.Request, top web.Top) (web.Page, error) {
+	c := s.Views.Volunteers()
+	return web.People{
+		Top: top, Now: s.Views.Overview(), Accounts: c.Accounts[:min(len(c.Accounts), maxPeople)], Teams: c.Teams[:min(len(c.Teams), maxPeople)],
+		Listed: len(c.Accounts), Unlisted: c.Unlisted, Systems: c.Systems, Spread: c.Spread,
+	}, nil
+}
+
+func (s *Site) teamPage(r *http.Request, top web.Top) (web.Page, error) {
+	name, c := r.PathValue("team"), s.Views.Volunteers()
+	var team *protocol.ListedTeam
+	s.Node.View(func(v *state.State) { team = v.Registry.Team(name) })
+	if team == nil || team.Accounts == 0 {
+		return nil, protocol.Refuse(protocol.CodeNotFound, "no publicly listed volunteer belongs to team %q", name)
+	}
+	page := web.Team{Top: top, Team: *team}
+	for _, a := range c.Accounts {
+		if a.Team == name && len(page.Accounts) < maxPeople {
+			a.Team = "" // the page says it
+			page.Accounts = append(page.Accounts, a)
+		}
+	}
+	return page, nil
+}
+
+func (s *Site) sharesPage(r *http.Request, top web.Top) (web.Page, error) {
+	past, err := s.Views.PastDays(r.Context())
+	page := web.Shares{Top: top, Waits: s.Views.Waits(), Days: past.Days}
+	s.Node.View(func(v *state.State) { page.Policy, page.Today = views.Policy(v), views.Shares(v) })
+	return page, err
+}
+
+func (s *Site) logPage(r *http.Request, top web.Top) (web.Page, error) {
+	page := web.Log{Top: top}
+	s.Node.View(func(v *state.State) { page.Size, page.Root = v.Log.Tree() })
+	if page.Size > 0 {
+		latest, err := s.Log.Bundle(r.Context(), (page.Size-1)/protocol.BundleEntries)
+		if err != nil {
+			return nil, err
+		}
+		for _, entry := range slices.Backward(latest[max(0, len(latest)-maxEntries):]) {
+			e, err := protocol.DecodeLogEntry(entry)
+			if err != nil {
+				return nil, err
+			}
+			page.Entries = append(page.Entries, e)
+		}
+	}
+	if key, err := s.Log.Key(); err == nil { // there is none before the cluster's first entry
+		page.Key = key
+	}
+	return page, nil
+}
+
+// apiPage lists the routes of the OpenAPI document that need no signature.
+func (s *Site) apiPage(_ *http.Request, top web.Top) (web.Page, error) {
+	var routes []web.Route
+	var d struct {
+		Paths map[string]map[string]struct {
+			Summary     string
+			Description string // who has to sign
+		}
+	}
+	if err := json.Unmarshal(s.OpenAPI, &d); err != nil {
+		return nil, err
+	}
+	for path, methods := range d.Paths {
+		if get, ok := methods["get"]; ok && get.Description == "" && strings.HasPrefix(path, "/v1/") {
+			routes = append(routes, web.Route{Path: path, About: get.Summary})
+		}
+	}
+	slices.SortFunc(routes, func(a, b web.Route) int { return strings.Compare(a.Path, b.Path) })
+	return web.API{Top: top, Pin: s.ServerPin(), Routes: routes}, nil
+}
+
+// serveHealth shows which coordinators are up. Versions, disks, clocks and backups would help an attacker, so only the
+// operator sees them; ?details makes a browser ask for the metrics token.
+func (s *Site) serveHealth(w http.ResponseWriter, r *http.Request) error {
+	page := web.Health{Top: s.top(w, "health"), Node: s.Node.Status().NodeView, Members: s.Members.Seen()}
+	status := http.StatusOK
+	switch {
+	case s.SeesDetails(r):
+		page.Details = &web.Details{Erring: s.erring.Get(views.FreshFor, s.Views.ErringHosts)}
+		page.Details.Backup, page.Details.BackupAge = s.Members.LastBackup()
+	case r.URL.Query().Has("details"):
+		w.Header().Set("WWW-Authenticate", `Basic realm="Sheaf: any name, and the metrics token as the password"`)
+		status = http.StatusUnauthorized
+	}
+	s.sendPage(w, page, status)
+	return nil
+}

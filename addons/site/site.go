@@ -1,0 +1,162 @@
+// Package site serves a coordinator's website: its pages, the tables and plots of results, and the downloads for
+// volunteers. Package views supplies the data, and package web has the templates.
+//
+// Pages are built from this node's own state, so they work without a leader, and they say when that state is old.
+// Except for the operator's details on /health, they show only public data.
+package site
+
+import (
+	"bytes"
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/addons/site/download"
+	"github.com/sheafgrid/sheaf/addons/site/tab"
+	"github.com/sheafgrid/sheaf/addons/site/web"
+	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/blobs"
+	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/forward"
+	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
+	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
+	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Node is the replicated state machine.
+type Node interface {
+	View(fn func(*state.State))
+	Status() consensus.Status
+}
+
+// Config holds the dependencies of a Site.
+type Config struct {
+	Node        Node
+	Members     *members.Members
+	Log         *ledgerlog.Log
+	Public      blobs.Part
+	BOINC       interface{ Enabled() bool } // may be set after New, but before the first request
+	Views       *views.Reader
+	Forward     *forward.Forwarder
+	OpenAPI     []byte                   // the document that /api summarizes
+	Downloads   *download.Offer          // the files that /give offers; may be nil
+	ServerPin   func() task.Digest       // returns the fingerprint of this node's TLS key, or zero if clients need none
+	SeesDetails func(*http.Request) bool // reports whether a reader of /health is the operator
+	Refusal     answer.Refuser
+	Logger      *slog.Logger
+}
+
+// Site is the website of one coordinator.
+type Site struct {
+	Config
+	first  pace.Cached[web.Overview] // the home page
+	erring pace.Cached[[]protocol.HostView]
+	tables tables
+}
+
+// New returns a Site.
+func New(cfg Config) *Site {
+	s := &Site{Config: cfg, tables: tables{making: make(turns, 1), drawing: make(turns, 1)}}
+	s.tables.kept.Capacity = tablesKept
+	return s
+}
+
+// Routes returns the site's handlers.
+func (s *Site) Routes() answer.Routes {
+	const job = "GET " + protocol.PathJobs + "/{job}"
+	assets := http.StripPrefix("/assets/", http.FileServerFS(web.Assets()))
+	return answer.Routes{
+		"GET /{$}":                s.statePage("overview", s.overviewPage),
+		"GET /news":               s.statePage("news", func(_ *http.Request, top web.Top) (web.Page, error) { return web.News{Top: top}, nil }),
+		"GET /projects":           s.statePage("projects", s.projectsPage),
+		"GET /projects/{project}": s.statePage("projects", s.projectPage),
+		"GET /jobs":               s.statePage("jobs", s.jobsPage),
+		"GET /jobs/{job}":         s.statePage("jobs", s.jobPage),
+		"GET /people":             s.statePage("people", s.peoplePage),
+		"GET /teams/{team}":       s.statePage("people", s.teamPage),
+		"GET /shares":             s.statePage("shares", s.sharesPage),
+		"GET /partners":           s.statePage("partners", s.partnersPage),
+		"GET /log":                s.statePage("log", s.logPage),
+		"GET /give":               s.page("give", s.givePage),
+		"GET /bring":              s.page("bring", func(_ *http.Request, top web.Top) (web.Page, error) { return web.Bring{Top: top}, nil }),
+		"GET /api":                s.page("api", s.apiPage),
+		"GET /health":             s.serveHealth,
+
+		job + "/table.csv": s.Forward.Local(s.serveCSV),
+		job + "/plot.svg":  s.Forward.Local(s.servePlot),
+
+		"GET " + protocol.PicturePath("{project}"): s.Forward.Local(s.servePicture),
+		"GET " + protocol.PathLogo:                 s.Forward.Local(s.serveLogo),
+
+		"GET " + tab.Path + "{version}/{name}": s.serveTab,
+		"GET " + download.Path + "{name}":      s.serveDownload,
+		"GET /assets/":                         answer.Always(assets.ServeHTTP),
+	}
+}
+
+// builder returns the data of a page, given the header that all pages share.
+type builder func(*http.Request, web.Top) (web.Page, error)
+
+// statePage is like page, for a page that a node cannot show until it has loaded the cluster's state.
+func (s *Site) statePage(here string, fn builder) answer.Handler {
+	return s.page(here, func(r *http.Request, top web.Top) (web.Page, error) {
+		if err := s.Members.NotYet(); err != nil {
+			return nil, err
+		}
+		return fn(r, top)
+	})
+}
+
+// page returns the handler for a page under the menu item here. Errors are shown as pages too.
+func (s *Site) page(here string, fn builder) answer.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		top, known := s.top(w, here), s.Members.NotYet() == nil
+		page, err := fn(r, top)
+		status := http.StatusOK
+		if err != nil {
+			e := s.Refusal(err)
+			page, status = web.Wrong{Top: top, Text: e.Text, Soon: !known}, e.Code.HTTPStatus()
+		}
+		s.sendPage(w, page, status)
+		return nil
+	}
+}
+
+func (s *Site) top(w http.ResponseWriter, here string) web.Top {
+	top := web.Top{Here: here, Cluster: s.Views.ClusterView(), Stale: s.Forward.MarkStale(w) && s.Members.NotYet() == nil && s.Members.Behind()}
+	top.Cluster.Cluster = s.Views.Cluster // which a node knows before its state does
+	s.Node.View(func(v *state.State) { top.Profile = v.Cluster().Profile.Public() })
+	for _, m := range top.Cluster.Members {
+		if m.Node == top.Cluster.Node {
+			top.URL = m.URL
+		}
+	}
+	return top
+}
+
+// SendPage writes a gateway's page, with the header that all pages share.
+func (s *Site) SendPage(w http.ResponseWriter, status int, page func(web.Top) web.Page) {
+	s.sendPage(w, page(s.top(w, "")), status)
+}
+
+func (s *Site) sendPage(w http.ResponseWriter, page web.Page, status int) {
+	var b bytes.Buffer
+	if err := web.Write(&b, page); err != nil {
+		s.Logger.Error("could not render a page", "error", err)
+		http.Error(w, "could not render the page", http.StatusInternalServerError)
+		return
+	}
+	h := w.Header()
+	policy := "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; connect-src 'self'"
+	if _, computes := page.(web.Give); computes { // a closing tab tells every coordinator
+		policy += " " + strings.Join(s.Views.Origins(), " ")
+		tab.Isolate(h)
+	}
+	h.Set("Content-Security-Policy", policy)
+	h.Set("Referrer-Policy", "no-referrer")
+	answer.Send(w, status, "text/html; charset=utf-8", "no-store", b.Bytes())
+}

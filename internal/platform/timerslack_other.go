@@ -1,0 +1,6 @@
+//go:build !linux
+
+package platform
+
+// WidenTimerSlack does nothing here.
+func WidenTimerSlack() {}

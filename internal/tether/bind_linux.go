@@ -1,8 +1,0 @@
-package tether
-
-import (
-	"os/exec"
-	"syscall"
-)
-
-func bind(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }

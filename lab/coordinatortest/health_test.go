@@ -1,0 +1,102 @@
+package coordinatortest_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sheafgrid/sheaf/coordinator"
+	"github.com/sheafgrid/sheaf/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// reads wants texts in what a node shows its operator; those that begin with ! must be missing.
+func reads(t *testing.T, c *coordinatortest.Cluster, node *coordinatortest.Node, path string, texts ...string) {
+	t.Helper()
+	for c.Nodes[0] != node { // send asks the first one
+		c.Rotate()
+	}
+	_, page := send(t, c, "GET", path, nil, "Authorization", "Bearer "+node.Running().Info().Metrics)
+	for _, text := range texts {
+		if no, unwanted := strings.CutPrefix(text, "!"); strings.Contains(page, no) == unwanted {
+			t.Errorf("%s of %s: want %q in\n%s", path, node.Name, text, page)
+		}
+	}
+}
+
+// Every node tells of each one's program, and blames the one clock that is wrong, be it its own.
+func TestNodesTellOfEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.NewOf(t, 3, func(p *coordinator.Parts) { p.Program = "1.0-" + string(p.Identity.Node) })
+		defer c.Stop()
+		right, wrong := followers(c)[0], followers(c)[1]
+		time.Sleep(10 * time.Second)
+		reads(t, c, right, "/health", "in order", "1.0-n1", "1.0-n2", "1.0-n3", "!ahead")
+
+		wrong.JumpClock(90 * time.Second)
+		time.Sleep(10 * time.Second)
+		for node, offset := range map[*coordinatortest.Node]int{right: 0, wrong: 90} {
+			reads(t, c, node, "/health", "!in order", "should look at "+string(wrong.Name)+".", "ahead. Correct the clock")
+			reads(t, c, node, "/metrics", fmt.Sprintf("\nsheaf_clock_offset_seconds %d\n", offset))
+		}
+		var v protocol.MembersView
+		c.Operator().Read(protocol.PathMembers, &v)
+		if len(v.Reasons) != 1 || !strings.Contains(v.Reasons[0], "the clock of "+string(wrong.Name)) || v.Members[0].Program != "1.0-n1" {
+			t.Errorf("the operator reads %+v", v)
+		}
+	})
+}
+
+// One node is told of a backup, and all know its age, also when that one is lost.
+func TestNodesKnowTheLastBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 3)
+		defer c.Stop()
+		told, other := c.LeaderNode(), followers(c)[0]
+		reads(t, c, told, "/metrics", "\nsheaf_backup_age_seconds +Inf\n")
+		tell := func(p *coordinatortest.Party, entry string) int {
+			path, info, now := protocol.PathBackups+entry, c.Leader().Info(), c.Leader().Now()
+			status, _ := send(t, c, "POST", path, nil, protocol.HeaderKey, p.Public().String(), protocol.HeaderTime, fmt.Sprint(int64(now)),
+				protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignRead(p.Key, info.Cluster, path, now)))
+			return status
+		}
+		for entry, p := range map[string]*coordinatortest.Party{"1": c.NewParty(1), "0": c.Operator(), "999999": c.Operator(), "-1": c.Operator()} {
+			if status := tell(p, entry); status/100 != 4 {
+				t.Errorf("entry %s: status %d, want a refusal", entry, status)
+			}
+		}
+		reads(t, c, told, "/health", "No backup has been recorded")
+		if status := tell(c.Operator(), "1"); status != 200 {
+			t.Fatalf("status %d", status)
+		}
+		time.Sleep(10 * time.Second)
+		c.Kill(told)
+		reads(t, c, other, "/metrics", "\nsheaf_backup_age_seconds 10")
+		reads(t, c, other, "/health", "Written and checked 10 s ago", "!Make one")
+		c.Skip(27 * time.Hour)
+		reads(t, c, other, "/health", "27 h ago", "Make one")
+	})
+}
+
+func TestOperatorSeesWhoseResultsAreWrong(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 1)
+		defer c.Stop()
+		hosts := []*coordinatortest.Host{c.NewHost(1, liar), c.NewHost(2, honest), c.NewHost(3, honest)}
+		p := c.NewPublisher(1, program(t))
+		work(t, c, p.Submit(spec(t, 8, 2)), hosts, nil)
+		reads(t, c, c.Nodes[0], "/health", "!"+hosts[0].Public().String()) // it has only lost votes
+
+		job := work(t, c, p.Submit(spec(t, 1, 1)), hosts[:1], nil).Job
+		ruling := protocol.Ruling{Outcome: protocol.Outcome{Output: task.Sum([]byte("the referee's result"))}}
+		p.Do(protocol.PurposeRule, protocol.Rule{Job: job, Arch: "amd64", Rulings: []protocol.Ruling{ruling}})
+		time.Sleep(10 * time.Second) // the list is cached
+		reads(t, c, c.Nodes[0], "/health", hosts[0].Public().String(), "!"+hosts[1].Public().String())
+		if _, page := send(t, c, "GET", "/health", nil); strings.Contains(page, hosts[0].Public().String()) {
+			t.Error("a stranger sees the machine, too")
+		}
+	})
+}

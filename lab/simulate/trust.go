@@ -1,0 +1,151 @@
+// Package simulate has the commands of sheaf sim, which run simulations of packages trust, fleet and volunteers.
+package simulate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/lab/trust"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
+)
+
+type Command struct {
+	Trust      simTrustCommand      `cmd:"" help:"Simulate volunteers who return wrong results, alone or together."`
+	Fleet      simFleetCommand      `cmd:"" help:"Simulate how projects share the volunteers' machines."`
+	Volunteers simVolunteersCommand `cmd:"" help:"Simulate a year of volunteers' machines, in minutes."`
+}
+
+type simTrustCommand struct {
+	Scenario string `arg:"" optional:"" help:"Scenario file describing the fleet, the job and the attackers." type:"path"`
+	Table    string `help:"Run every scenario (*.yaml, *.yml) in this directory and print a table. Finished runs are cached there in results.jsonl." type:"path" placeholder:"DIR"`
+	Seeds    int    `help:"With --table: number of runs per scenario, using consecutive seeds starting from the scenario's seed." default:"3"`
+	Parallel int    `help:"With --table: number of parallel runs. Allow one CPU per run." default:"2"`
+	Check    string `help:"Override the scenario's checking method: bound, boinc, or the number of hosts that compute each task." placeholder:"HOW"`
+}
+
+// Help is printed below the flags.
+func (*simTrustCommand) Help() string {
+	return `Example: what happens if a tenth of all hosts collude, and two hosts compute each task?
+
+    sheaf sim trust ring.yaml --check 2
+
+with this in ring.yaml:
+
+    groups:
+      - {share: 0.10, cheat: 0.1, answers: common}
+
+Simulated hosts compute a job in virtual time. The coordinator's real code assigns tasks, and judges and releases results; the publisher waits, and samples enough tasks for the bound. The same scenario and seed give the same figures, apart from the run time.
+
+By default, a scenario has 10,000 honest hosts, a million tasks, and a bound of one wrong result in a thousand. docs/build/laboratory.md describes the scenario format and the model.`
+}
+
+// Run runs one scenario, or a folder of them.
+func (c *simTrustCommand) Run(a *terminal.Terminal) error {
+	if (c.Scenario == "") == (c.Table == "") {
+		return terminal.Usagef("specify either a scenario file, or --table with a directory of scenarios")
+	}
+	if c.Table != "" {
+		if err := errors.Join(terminal.InRange("--seeds", int64(c.Seeds), 1, 10_000, "runs"), terminal.InRange("--parallel", int64(c.Parallel), 1, 256, "runs")); err != nil {
+			return err
+		}
+		return c.runTable(a)
+	}
+	s, _, err := c.load(a.Context, c.Scenario)
+	if err != nil {
+		return err
+	}
+	progress, end := a.Progress()
+	r, err := simulate(a.Context, s, progress)
+	end()
+	if err != nil {
+		return err
+	}
+	if a.JSON {
+		a.Print(struct {
+			OK bool `json:"ok"` // the scenario was run, whatever came of it
+			*trust.Result
+		}{true, r})
+		return nil
+	}
+	reportSim(a, r)
+	return nil
+}
+
+// load reads a scenario, and returns the digest of its file, too.
+func (c *simTrustCommand) load(ctx context.Context, path string) (*trust.Scenario, task.Digest, error) {
+	b, err := fsutil.ReadSmall(ctx, path, trust.MaxScenario)
+	if err != nil {
+		return nil, task.Digest{}, err
+	}
+	s, err := trust.Parse(b)
+	if err != nil {
+		return nil, task.Digest{}, fmt.Errorf("%s: %w", filepath.Base(path), err)
+	}
+	switch n, err := strconv.Atoi(c.Check); {
+	case c.Check == "":
+	case c.Check == string(trust.Bound), c.Check == string(trust.Boinc):
+		s.Check = trust.Check{Kind: trust.CheckKind(c.Check)}
+	case err == nil && n >= 1 && n <= task.MaxReplicate:
+		s.Check = trust.Check{Kind: trust.Replicated, Replicate: n}
+	default:
+		return nil, task.Digest{}, terminal.Usagef("--check %q: want bound, boinc, or a number from 1 to %d", c.Check, task.MaxReplicate)
+	}
+	return s, task.Sum(b), nil
+}
+
+// simulate runs one scenario to its end.
+func simulate(ctx context.Context, s *trust.Scenario, progress func(done, all uint64)) (*trust.Result, error) {
+	began := time.Now()
+	w, err := trust.New(s)
+	if err != nil {
+		return nil, err
+	}
+	last := time.Time{}
+	r, err := w.Run(ctx, func(done, all uint64) {
+		if now := time.Now(); now.Sub(last) > 200*time.Millisecond {
+			last = now
+			progress(done, all)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	r.Seconds = terminal.Round(time.Since(began).Seconds(), 2)
+	return r, nil
+}
+
+// reportSim prints what became of a scenario for people.
+func reportSim(a *terminal.Terminal, r *trust.Result) {
+	percent := func(v float64) string { return strconv.FormatFloat(100*v, 'g', 3, 64) + " %" }
+	certified := "no"
+	if r.Certified {
+		certified = "at most " + percent(r.BoundMax) + " wrong"
+	}
+	rows := [][]string{
+		{"certified by the publisher's sample", certified, terminal.Plural(r.Samples, "sample")},
+		{"released results that are wrong", percent(r.AcceptedWrongRate), "tolerated " + percent(r.Epsilon)},
+		{"executions per released result", fmt.Sprintf("%.3f", r.ExecutionsPerTask), fmt.Sprintf("%d by hosts", r.Executions)},
+		{"tasks released", percent(r.ReleasedShare), fmt.Sprintf("%d failed", r.Failed)},
+		{"executions done by the publisher", percent(r.PublisherShare), ""},
+		{"executions done by the referee", percent(r.RefereeShare), ""},
+		{"honest hosts penalized", strconv.Itoa(r.HonestStruck), ""},
+		{"liars penalized", strconv.Itoa(r.LiarsStruck), fmt.Sprintf("of %d identities that returned a wrong result", r.Liars)},
+		{"releases with too many wrong results", strconv.FormatUint(r.BoundViolations, 10), ""},
+		{"time until a result is final, in results per host", fmt.Sprintf("%.1f", r.FinalityLag), fmt.Sprintf("the job took %.0f", r.Duration)},
+		{"engine faults detected", strconv.Itoa(r.EngineFaults), ""},
+	}
+	a.Table([]string{fmt.Sprintf("%d hosts, %d tasks, check %s, seed %d", r.Hosts, r.Tasks, r.Check, r.Seed), "", ""}, rows)
+	if r.Samples > int(validation.LastRound) && !r.Certified {
+		a.Say("The publisher stopped the job, because every sample contained wrong results.")
+	} else if r.ReleasedShare < 1 && r.Failed == 0 {
+		a.Say("The job did not finish: no eligible hosts were available for the remaining tasks.")
+	}
+	a.Say("The simulation took %.1f s.", r.Seconds)
+}

@@ -1,0 +1,219 @@
+package trust
+
+import (
+	"fmt"
+	"math"
+	"math/big"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Parse reads a scenario file. What it does not say is as in Default.
+func Parse(b []byte) (*Scenario, error) {
+	r, s := newReader(), Default()
+	if n := r.Document(b); n != nil {
+		r.scenario(n, &s)
+	}
+	if err := r.Err(ErrScenario); err != nil {
+		return nil, err
+	}
+	return &s, nil
+}
+
+func (r *reader) scenario(n *yaml.Node, s *Scenario) {
+	k := r.Keys("", n, "hosts", "tasks", "epsilon", "seed", "referee", "output_bits", "segments", "check", "abandon_rate", "audit_delay",
+		"speed", "honest", "groups")
+	r.Whole("hosts", k["hosts"], &s.Hosts, 1, maxHosts)
+	r.Whole("tasks", k["tasks"], &s.Tasks, 1, maxTasks)
+	r.Number("epsilon", k["epsilon"], &s.Epsilon, float64(task.MinBound)/task.BoundScale, float64(task.MaxBound)/task.BoundScale)
+	seed := int(s.Seed)
+	r.Whole("seed", k["seed"], &seed, 0, 1<<53)
+	s.Seed = uint64(seed)
+	r.Whole("output_bits", k["output_bits"], &s.OutputBits, 1, 256)
+	r.Whole("segments", k["segments"], &s.Segments, 0, 4096)
+	r.Number("abandon_rate", k["abandon_rate"], &s.Abandon, 0, 0.95)
+	r.Number("audit_delay", k["audit_delay"], &s.AuditDelay, 0, 1000)
+	if v := k["referee"]; v != nil {
+		r.referee(v, s)
+	}
+	if v := k["check"]; v != nil {
+		r.check(v, s)
+	}
+	if v := k["speed"]; v != nil && !yamlfile.Is(v, "uniform") {
+		if v.Kind != yaml.MappingNode {
+			r.Wrong("speed", v, "uniform or {heavy_tail: 5}")
+		} else {
+			r.Number("speed.heavy_tail", r.Part("speed", v, "heavy_tail"), &s.HeavyTail, minTail, 100)
+		}
+	}
+	if v := k["honest"]; v != nil {
+		r.honest(v, s)
+	}
+	share := 0.0
+	for i, v := range r.List("groups", k["groups"], "a list of groups, each beginning with - name: ring") {
+		g := r.group(fmt.Sprintf("groups[%d]", i), v)
+		if g.Name == "" {
+			g.Name = fmt.Sprintf("group %d", i+1)
+		}
+		s.Groups = append(s.Groups, g)
+		share += g.Share
+	}
+	switch {
+	case len(s.Groups) > maxGroups:
+		r.Fail(k["groups"], "groups: at most %d are allowed", maxGroups)
+	case share > 1+1e-9:
+		r.Fail(k["groups"], "groups: their shares add up to %.3g of all hosts, more than 1", share)
+	}
+}
+
+func (r *reader) referee(n *yaml.Node, s *Scenario) {
+	switch {
+	case yamlfile.Is(n, "full"):
+		s.Referee = 1
+	case yamlfile.Is(n, "none"):
+		s.Referee = 0
+	case n.Kind == yaml.MappingNode:
+		r.Number("referee.share", r.Part("referee", n, "share"), &s.Referee, 0, 1)
+	default:
+		r.Wrong("referee", n, "full, none or {share: 0.0005}")
+	}
+}
+
+func (r *reader) check(n *yaml.Node, s *Scenario) {
+	switch {
+	case yamlfile.Is(n, string(Bound)):
+		s.Check = Check{Kind: Bound}
+	case yamlfile.Is(n, string(Boinc)):
+		s.Check = Check{Kind: Boinc}
+	case n.Kind == yaml.MappingNode:
+		s.Check = Check{Kind: Replicated, Replicate: 2}
+		r.Whole("check.replicate", r.Part("check", n, "replicate"), &s.Check.Replicate, 1, task.MaxReplicate)
+	default:
+		r.Wrong("check", n, "bound, boinc or {replicate: 2}")
+	}
+}
+
+// honest takes how long honest hosts stay, with the word lifetime or without.
+func (r *reader) honest(n *yaml.Node, s *Scenario) {
+	path := "honest"
+	if n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Value == "lifetime" {
+		if n = r.Keys(path, n, "lifetime")["lifetime"]; n == nil {
+			return
+		}
+		path += ".lifetime"
+	}
+	if yamlfile.Is(n, "none") {
+		return
+	}
+	if n.Kind != yaml.MappingNode {
+		r.Wrong(path, n, "none or {results: 8, share: 0.7}")
+		return
+	}
+	s.Honest = Leaving{Results: 8, Share: 1}
+	k := r.Keys(path, n, "results", "share", "for_good")
+	r.Flag(path+".for_good", k["for_good"], &s.Honest.ForGood)
+	r.Whole(path+".results", k["results"], &s.Honest.Results, 1, math.MaxInt32)
+	r.Number(path+".share", k["share"], &s.Honest.Share, 0, 1)
+}
+
+func (r *reader) group(path string, n *yaml.Node) Group {
+	g := defaultGroup()
+	k := r.Keys(path, n, "name", "share", "cheat", "answers", "targets", "wake", "lifetime", "joins", "leaves", "fastest", "networks", "drift",
+		"returns_only_mates", "reads_strata", "instant", "engine")
+	path += "."
+	if v := k["name"]; v != nil {
+		const want = "a word of at most 60 bytes, such as ring"
+		if g.Name = r.Name(path+"name", v, want); len(g.Name) > 60 {
+			r.Wrong(path+"name", v, want)
+		}
+	}
+	r.Number(path+"share", k["share"], &g.Share, 0, 1)
+	r.Number(path+"cheat", k["cheat"], &g.Cheat, 0, 1)
+	r.Number(path+"joins", k["joins"], &g.Joins, 0, 1)
+	r.Number(path+"leaves", k["leaves"], &g.Leaves, 0, 1)
+	if g.Joins >= g.Leaves {
+		r.Fail(n, "%sleaves: the group leaves when %v of the job is done, but does not join until %v", path, g.Leaves, g.Joins)
+	}
+	r.Flag(path+"fastest", k["fastest"], &g.Fastest)
+	r.Flag(path+"returns_only_mates", k["returns_only_mates"], &g.ReturnsOnlyMates)
+	r.Flag(path+"reads_strata", k["reads_strata"], &g.ReadsStrata)
+	r.Flag(path+"instant", k["instant"], &g.Instant)
+	r.either(path+"answers", k["answers"], &g.Common, "common", "own")
+	r.either(path+"engine", k["engine"], &g.OtherEngine, "other", "same")
+	r.behaviour(path, k, &g)
+	return g
+}
+
+// either reads one of two words.
+func (r *reader) either(path string, n *yaml.Node, to *bool, yes, no string) {
+	switch {
+	case n == nil:
+	case yamlfile.Is(n, yes), yamlfile.Is(n, no):
+		*to = yamlfile.Is(n, yes)
+	default:
+		r.Wrong(path, n, yes+" or "+no)
+	}
+}
+
+// behaviour reads what is a word, or a mapping that says more.
+func (r *reader) behaviour(path string, k map[string]*yaml.Node, g *Group) {
+	if v := k["targets"]; v != nil && !yamlfile.Is(v, "all") {
+		if v.Kind != yaml.MappingNode {
+			r.Wrong(path+"targets", v, "all or {every: 10}")
+		} else {
+			r.Whole(path+"targets.every", r.Part(path+"targets", v, "every"), &g.Every, 1, maxTasks)
+		}
+	}
+	if v := k["networks"]; v != nil && !yamlfile.Is(v, "many") {
+		if n := r.Integer(path+"networks", v, big.NewInt(1), big.NewInt(maxHosts), "many, or a number of networks"); n != nil {
+			g.Networks = int(n.Int64())
+		}
+	}
+	switch v := k["wake"]; {
+	case v == nil:
+	case v.Kind == yaml.MappingNode:
+		between := r.Part(path+"wake", v, "between")
+		ends := r.List(path+"wake.between", between, "two numbers, such as [0, 100]")
+		if between != nil && len(ends) != 2 {
+			r.Wrong(path+"wake.between", between, "two numbers, such as [0, 100]")
+			return
+		}
+		for i, end := range ends {
+			r.Whole(path+"wake.between", end, &g.Wake[i], g.Wake[0], 1<<30)
+		}
+	default:
+		r.Whole(path+"wake", v, &g.Wake[0], 0, 1<<30)
+		g.Wake[1] = g.Wake[0]
+	}
+	r.lifetime(path+"lifetime", k["lifetime"], &g.Lifetime)
+	if v := k["drift"]; v != nil && !yamlfile.Is(v, "none") {
+		g.Drift = Drift{High: g.Cheat, Every: 50}
+		if v.Kind != yaml.MappingNode {
+			r.Wrong(path+"drift", v, "none or {high: 0.05, low: 0, every: 50}")
+			return
+		}
+		d := r.Keys(path+"drift", v, "high", "low", "every")
+		r.Number(path+"drift.high", d["high"], &g.Drift.High, 0, 1)
+		r.Number(path+"drift.low", d["low"], &g.Drift.Low, 0, 1)
+		r.Whole(path+"drift.every", d["every"], &g.Drift.Every, 1, 1<<30)
+	}
+}
+
+func (r *reader) lifetime(path string, n *yaml.Node, l *Lifetime) {
+	if n == nil || yamlfile.Is(n, "none") {
+		return
+	}
+	if n.Kind != yaml.MappingNode {
+		r.Wrong(path, n, "none, {results: 5} or {mean: 12}")
+		return
+	}
+	k := r.Keys(path, n, "results", "mean")
+	if len(k) != 1 {
+		r.Fail(n, "%s: want either results or mean", path)
+	}
+	r.Whole(path+".results", k["results"], &l.Results, 1, 1<<30)
+	r.Number(path+".mean", k["mean"], &l.Mean, 1, 1<<30)
+}
