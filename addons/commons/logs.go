@@ -1,5 +1,3 @@
-// Package commons implements the commands that read and check a cluster's public log, and what its key signs: sheaf log,
-// sheaf statement and sheaf job bill.
 package commons
 
 import (

@@ -1,12 +1,3 @@
-// Package mirror keeps copies of a cluster's public blobs near those who read them. Any institution can run one: a
-// mirror is not trusted by anybody. Whoever reads there compares digests, and so does the mirror before it keeps
-// anything.
-//
-// It fetches each blob that it is asked for once and as a whole, serves the parts that have arrived meanwhile, and
-// resumes an interrupted fetch. Its directory has a size that it does not exceed: what nobody read for the longest time
-// goes, and so does what the cluster has deleted (Run).
-//
-// A Mirror starts a few goroutines for each fetch, which end with Close.
 package mirror
 
 import (

@@ -21,13 +21,14 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-type appBuildCommand struct {
+// BuildCommand is sheaf app build.
+type BuildCommand struct {
 	Program string `arg:"" help:"The program: a Python script, a WebAssembly module, a Linux executable, or a container image." placeholder:"PROGRAM"`
 	Out     string `help:"Write the program to this file, in the form sent to volunteers." placeholder:"FILE"`
 	programFlags
 }
 
-func (c *appBuildCommand) Run(a *app) error {
+func (c *BuildCommand) Run(a *app) error {
 	if image.Is(c.Program) {
 		return c.buildImage(a)
 	}
@@ -81,7 +82,7 @@ var savedTexts = map[string]string{
 	"":            "never, so an interrupted task restarts from scratch. For long tasks, have the program " + howToSave,
 }
 
-func (c *appBuildCommand) showModule(a *app, r *trial.Build) {
+func (c *BuildCommand) showModule(a *app, r *trial.Build) {
 	a.Say("%s can be run by volunteers.\n", filepath.Base(c.Program))
 	size := quantity.BytesText(r.Bytes)
 	if cut := r.FileBytes - r.Bytes; cut > 0 {
@@ -110,7 +111,7 @@ func (c *appBuildCommand) showModule(a *app, r *trial.Build) {
 const nativeNeeds = "Fewer volunteers can run it, because each volunteer must allow your project's native programs with: sheaf client --allow-native PROJECT. " +
 	"If you can, build for WebAssembly instead."
 
-func (c *appBuildCommand) showNative(a *app, r *trial.Build) {
+func (c *BuildCommand) showNative(a *app, r *trial.Build) {
 	a.Say("%s is a native program, and can be run by volunteers who allow that.\n", filepath.Base(c.Program))
 	a.Item("platform", "%s, linked statically", r.Platform)
 	a.Item("size", "%s", quantity.BytesText(r.Bytes))
@@ -119,7 +120,7 @@ func (c *appBuildCommand) showNative(a *app, r *trial.Build) {
 }
 
 // buildImage is sheaf app build for a container image.
-func (c *appBuildCommand) buildImage(a *app) error {
+func (c *BuildCommand) buildImage(a *app) error {
 	if c.Out != "" {
 		return terminal.Usagef("--out does not apply to an image, which is shipped unchanged; omit the flag")
 	}
@@ -157,7 +158,7 @@ type scriptBuild struct {
 }
 
 // buildScript is sheaf app build for a script.
-func (c *appBuildCommand) buildScript(a *app, p program) error {
+func (c *BuildCommand) buildScript(a *app, p program) error {
 	if c.Out != "" {
 		return terminal.Usagef("--out does not apply to a script, which is shipped unchanged; omit the flag")
 	}

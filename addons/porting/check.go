@@ -16,14 +16,15 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-type appCheckCommand struct {
+// CheckCommand is sheaf app check.
+type CheckCommand struct {
 	File  string `arg:"" help:"A job file, a directory containing job.yaml, or a directory of job files." placeholder:"JOBFILE"`
 	Tasks int    `help:"How many tasks to try." default:"4"`
 	cli.SetupFlags
 }
 
-func (c *appCheckCommand) Run(a *app) error {
-	err := tryEach(a, cli.ServerFlags{}, c.SetupFlags, c.File, c.Tasks, c.check)
+func (c *CheckCommand) Run(a *app) error {
+	err := TryEach(a, cli.ServerFlags{}, c.SetupFlags, c.File, c.Tasks, c.check)
 	if errors.Is(err, publisher.ErrProgram) {
 		return terminal.WithExit(err, terminal.ExitInvalid)
 	}
@@ -31,14 +32,14 @@ func (c *appCheckCommand) Run(a *app) error {
 }
 
 // check tries one job, and prints the report.
-func (c *appCheckCommand) check(a *app, job candidate) error {
-	job.announce(a)
-	tasks, how := job.plan.Spec.Count(0), fmt.Sprintf("on each engine (%s)", EngineNames())
-	if task.PlatformOf(job.plan.Spec.Meter).Native() {
+func (c *CheckCommand) check(a *app, job Candidate) error {
+	job.Announce(a)
+	tasks, how := job.Plan.Spec.Count(0), fmt.Sprintf("on each engine (%s)", EngineNames())
+	if task.PlatformOf(job.Plan.Spec.Meter).Native() {
 		how = "on this machine"
 	}
 	a.Say("Trying %d of %s, %d times %s.", min(uint64(c.Tasks), tasks), terminal.Plural(tasks, "task"), trial.Repeats, how)
-	f, err := job.try(a, sandbox.Engines())
+	f, err := job.Try(a, sandbox.Engines())
 	if err != nil {
 		return err
 	}

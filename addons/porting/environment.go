@@ -5,7 +5,8 @@ import (
 	"github.com/sheafgrid/sheaf/publisher"
 )
 
-type appEnvironmentCommand struct {
+// EnvironmentCommand is sheaf app environment.
+type EnvironmentCommand struct {
 	File string `arg:"" help:"The job file." placeholder:"FILE"`
 }
 
@@ -24,7 +25,7 @@ type packageReport struct {
 	Private string `json:"private"`
 }
 
-func (c *appEnvironmentCommand) Run(a *app) error {
+func (c *EnvironmentCommand) Run(a *app) error {
 	job, err := publisher.Load(c.File)
 	if err != nil {
 		return err

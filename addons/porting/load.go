@@ -1,32 +1,26 @@
 package porting
 
 import (
-	"context"
 	"errors"
-	"fmt"
-	"io/fs"
 	"os"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/python"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// contractFlag overrides the automatic choice of a program's contract (its ABI version).
-type contractFlag struct {
-	Contract wasm.Contract `help:"Sandbox ABI version: w1, or w2, which adds a working directory, /tmp, freopen and realpath. Default: the version reported by sheaf app build." placeholder:"NAME"`
-}
+type app = terminal.Terminal
 
 // programFlags say how to load the program that a command names.
 type programFlags struct {
-	contractFlag
+	cli.ContractFlag
 	cli.ScriptFlags
 }
 
@@ -76,7 +70,7 @@ func (p *program) readScript(a *app, path string, f cli.ScriptFlags) error {
 			return err
 		}
 	}
-	if p.Program, _, err = LoadRuntime(a.Context, tools, f.Runtime); err != nil {
+	if p.Program, _, err = python.LoadRuntime(a.Context, tools, f.Runtime); err != nil {
 		return err
 	}
 	if p.packages, err = tools.Pack(a.Context, p.Module, dir, f.Package); err != nil {
@@ -89,17 +83,6 @@ func (p *program) readScript(a *app, path string, f cli.ScriptFlags) error {
 	return explainProgram(path, err)
 }
 
-// LoadRuntime reads the Python runtime in file, or the default runtime if file is empty. It also returns the path.
-func LoadRuntime(ctx context.Context, t cpython.Tools, file string) (p *publisher.Program, path string, err error) {
-	if file == "" {
-		if file, err = t.Runtime(ctx); err != nil {
-			return nil, "", err
-		}
-	}
-	p, err = publisher.ReadRuntime(file)
-	return p, file, explainProgram(file, err)
-}
-
 // loadImage reads a container image, with a progress bar.
 func loadImage(a *app, path string) (*image.Saved, error) {
 	draw, erase := a.ReadingBar()
@@ -108,17 +91,10 @@ func loadImage(a *app, path string) (*image.Saved, error) {
 	return saved, explainProgram(path, err)
 }
 
-// explainProgram adds the program's path to an error about the program. It returns nil for nil.
+// explainProgram is like cli.ExplainProgram, for a program that may be an image.
 func explainProgram(path string, err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, image.ErrImage):
+	if errors.Is(err, image.ErrImage) {
 		return terminal.WithExit(errors.New(strings.Replace(err.Error(), image.ErrImage.Error(), path, 1)), terminal.ExitInvalid)
-	case errors.Is(err, publisher.ErrProgram):
-		return fmt.Errorf("%s %w", path, err)
-	case errors.Is(err, fs.ErrNotExist):
-		return publisher.CodeNotFound.Errorf("file %s does not exist", path)
 	}
-	return fmt.Errorf("program %s: %w", path, err)
+	return cli.ExplainProgram(path, err)
 }

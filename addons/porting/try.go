@@ -22,19 +22,19 @@ const (
 	maxParallel = 4    // tasks that run at the same time; each may use its whole memory limit
 )
 
-// candidate is a job that can be tried on its own: an ordinary job, or the first round of a step that needs no other
+// Candidate is a job that can be tried on its own: an ordinary job, or the first round of a step that needs no other
 // job's results.
-type candidate struct {
+type Candidate struct {
 	file *publisher.JobFile
-	plan *publisher.Plan
-	step task.Step // has no name for an ordinary job
+	Plan *publisher.Plan
+	Step task.Step // has no name for an ordinary job
 
 	tasks int // how many tasks to try
 }
 
-// tryEach calls try for each candidate in a job file or a directory, and names the steps that cannot be tried. It
+// TryEach calls try for each candidate in a job file or a directory, and names the steps that cannot be tried. It
 // continues after an error unless the user has interrupted it, and returns the first error.
-func tryEach(a *app, f cli.ServerFlags, setup cli.SetupFlags, path string, tasks int, try func(*app, candidate) error) (first error) {
+func TryEach(a *app, f cli.ServerFlags, setup cli.SetupFlags, path string, tasks int, try func(*app, Candidate) error) (first error) {
 	if err := terminal.InRange("--tasks", int64(tasks), 1, maxTried, ""); err != nil {
 		return err
 	}
@@ -47,14 +47,14 @@ func tryEach(a *app, f cli.ServerFlags, setup cli.SetupFlags, path string, tasks
 		return err
 	}
 	if job := plan.Job(); job != nil {
-		return try(a, candidate{file: chain.Job(), plan: job, tasks: tasks})
+		return try(a, Candidate{file: chain.Job(), Plan: job, tasks: tasks})
 	}
 	var skipped []string
 	for i, s := range plan.Chain.Steps {
 		if len(s.After) > 0 {
 			skipped = append(skipped, s.Name)
 		} else if a.Context.Err() == nil {
-			first = cmp.Or(first, try(a, candidate{chain.Steps[i], plan.Round(i, 1, nil), s, tasks}))
+			first = cmp.Or(first, try(a, Candidate{chain.Steps[i], plan.Round(i, 1, nil), s, tasks}))
 		}
 	}
 	if len(skipped) == 0 {
@@ -69,30 +69,30 @@ func tryEach(a *app, f cli.ServerFlags, setup cli.SetupFlags, path string, tasks
 	return first
 }
 
-// announce says which step of a chain the following output is about.
-func (c candidate) announce(a *app) {
-	if c.step.Rounds > 0 {
-		a.Say("The first round of %s:", c.step.Name)
-	} else if c.step.Name != "" {
-		a.Say("Step %s:", c.step.Name)
+// Announce says which step of a chain the following output is about.
+func (c Candidate) Announce(a *app) {
+	if c.Step.Rounds > 0 {
+		a.Say("The first round of %s:", c.Step.Name)
+	} else if c.Step.Name != "" {
+		a.Say("Step %s:", c.Step.Name)
 	}
 }
 
-// try runs some of the job's tasks on each of the engines, shows the progress, and judges the runs.
-func (c candidate) try(a *app, engines []sandbox.Engine) (*trial.Report, error) {
+// Try runs some of the job's tasks on each of the engines, shows the progress, and judges the runs.
+func (c Candidate) Try(a *app, engines []sandbox.Engine) (*trial.Report, error) {
 	runner, err := local.NewRunner(a.Warn)
 	if err != nil {
 		return nil, err
 	}
-	show, erase := trialProgress(a, &c.plan.Spec, time.Now)
+	show, erase := trialProgress(a, &c.Plan.Spec, time.Now)
 	defer erase()
 	samples, reductions, err := trial.Try(a.Context, trial.Config{
-		Plan: c.plan, Runner: runner, Engines: engines, Tasks: c.tasks, Parallel: min(runtime.NumCPU(), maxParallel), Tell: show,
+		Plan: c.Plan, Runner: runner, Engines: engines, Tasks: c.tasks, Parallel: min(runtime.NumCPU(), maxParallel), Tell: show,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return trial.Judge(c.plan, samples, reductions), nil
+	return trial.Judge(c.Plan, samples, reductions), nil
 }
 
 const (

@@ -1,8 +1,3 @@
-// Package slurm turns a Slurm array script that runs one Python program into a job file.
-//
-// It works out the program's command line for every task ID, using a strict subset of Bash. Anything outside that subset
-// is reported with its line number. The package never starts a process, reads the environment or replaces a file, and
-// has no goroutines.
 package slurm
 
 import (

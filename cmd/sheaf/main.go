@@ -1,8 +1,8 @@
 // Command sheaf is all of Sheaf in one binary: the coordinator, the volunteer's client, the publisher's commands, and
 // tools to check and to try things.
 //
-// This package parses the command line and prints help; help.txt holds the longer help texts. The commands are in the
-// packages below internal, by audience.
+// This package parses the command line and prints help; help.txt holds the longer help texts. The core's commands are in
+// the packages below internal, and each add-on brings its own.
 package main
 
 import (
@@ -23,10 +23,12 @@ import (
 	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/addons/commons"
 	"github.com/sheafgrid/sheaf/addons/desktop"
+	"github.com/sheafgrid/sheaf/addons/mirror"
 	"github.com/sheafgrid/sheaf/addons/porting"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/jobs"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/operator"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/projects"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/platform"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -44,19 +46,19 @@ type commands struct {
 
 	Coordinator operator.CoordinatorCommand `cmd:"" help:"Run a node of a cluster."`
 	Client      desktop.Command             `cmd:"" help:"Let this machine compute for science."`
-	Project     porting.ProjectCommand      `cmd:"" help:"Create projects."`
-	App         porting.AppCommand          `cmd:"" help:"Check whether volunteers can run your program, and publish it."`
+	Project     projects.Command            `cmd:"" help:"Create projects."`
+	App         appCommand                  `cmd:"" help:"Check whether volunteers can run your program, and publish it."`
 	CC          porting.CCCommand           `cmd:"" passthrough:"" help:"Compile C for volunteers' machines."`
 	CXX         porting.CXXCommand          `cmd:"" passthrough:"" help:"Compile C++ for volunteers' machines." name:"c++"`
 	Job         jobs.Command                `cmd:"" help:"Submit jobs, watch them, and fetch results."`
 	Example     porting.ExampleCommand      `cmd:"" help:"Write an example job into the current directory."`
-	Import      porting.ImportCommand       `cmd:"" help:"Import a project from another system."`
+	Import      importCommand               `cmd:"" help:"Import a project from another system."`
 	Vouch       operator.VouchCommand       `cmd:"" help:"Confirm that you know who owns an account."`
 	Verify      jobs.VerifyCommand          `cmd:"" help:"Check fetched results offline, or recompute a sample of them."`
 	Log         commons.Command             `cmd:"" help:"Read and check the cluster's public log."`
 	Statement   commons.StatementCommand    `cmd:"" help:"Get or check a signed statement of what your machines gave."`
 	Task        porting.TaskCommand         `cmd:"" help:"Try a program in the sandbox that volunteers use."`
-	Mirror      operator.MirrorCommand      `cmd:"" help:"Run a mirror, which caches programs and inputs near volunteers."`
+	Mirror      mirror.Command              `cmd:"" help:"Run a mirror, which caches programs and inputs near volunteers."`
 	Operator    operator.Command            `cmd:"" help:"Administer a cluster."`
 	Demo        demo.Command                `cmd:"" help:"See a whole cluster at work on this machine, with a cheating volunteer and failing machines."`
 	Bench       bench.Command               `cmd:"" help:"Measure Sheaf on this machine."`

@@ -151,6 +151,9 @@ const MaxAge = 2 * time.Hour
 // MaxGrams is more than any power plant emits for a kilowatt-hour.
 const MaxGrams = 3000
 
+// WattsPerCore estimates the power of a busy core: one of 12 to 16 that share the 65 W of a desktop CPU.
+const WattsPerCore = 5
+
 // Span is a time in which power is equally clean.
 type Span struct {
 	From, To time.Time

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"github.com/sheafgrid/sheaf/internal/carbon"
 )
 
 // TestEnergy: two chips that drew 60 J while programs had the processors for 10 s, of which tasks
@@ -29,8 +31,8 @@ func TestEnergy(t *testing.T) {
 		{"measured", "cpu 300 400 300 2000 0 0 0 0 0 0", "41000000", "25000000", 4 * time.Second, 24, true},
 		{"all of it", "cpu 300 500 300 2000 0 0 0 0 0 0", "51000000", "25000000", 4 * time.Second, 10, true},
 		{"began anew", "cpu 300 600 300 2000 0 0 0 0 0 0", "1000000", "25000000", time.Second, 40, true},
-		{"kept from us", "cpu 300 700 300 2000 0 0 0 0 0 0", "", "", 2 * time.Second, 2 * WattsEach, false},
-		{"back again", "cpu 300 800 300 2000 0 0 0 0 0 0", "1000000", "25000000", 2 * time.Second, 2 * WattsEach, false},
+		{"kept from us", "cpu 300 700 300 2000 0 0 0 0 0 0", "", "", 2 * time.Second, 2 * carbon.WattsPerCore, false},
+		{"back again", "cpu 300 800 300 2000 0 0 0 0 0 0", "1000000", "25000000", 2 * time.Second, 2 * carbon.WattsPerCore, false},
 		{"and measured", "cpu 300 900 300 2000 0 0 0 0 0 0", "3000000", "25000000", time.Second / 2, 1, true},
 	} {
 		sys["proc/stat"], sys[dir+":0/energy_uj"], sys[dir+":1/energy_uj"] = file(c.stat), file(c.first), file(c.second)

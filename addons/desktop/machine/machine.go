@@ -18,6 +18,7 @@ import (
 	_ "time/tzdata" // 0.4 MB, for containers that have none: hours are by the owner's clock
 
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/platform/usage"
 )
 
@@ -25,7 +26,6 @@ const (
 	lookEvery = 5 * time.Second // how often power, heat, processes and the network are looked for
 	half      = 30 * time.Second
 	shortest  = 400 * time.Millisecond // how long a measurement takes at least
-	WattsEach = 5                      // the power of a processor that computes: one of 12 to 16 that share the 65 W of a desktop's chip
 )
 
 // Machine is the one that this process runs on. One goroutine may use it.
@@ -317,7 +317,7 @@ func (e *Energy) since() (joules float64, busy time.Duration, known bool) {
 func (e *Energy) Of(cpu time.Duration) (joules float64, measured bool) {
 	drawn, busy, known := e.since()
 	if !known || busy <= 0 {
-		return cpu.Seconds() * WattsEach, false
+		return cpu.Seconds() * carbon.WattsPerCore, false
 	}
 	return drawn * min(1, cpu.Seconds()/busy.Seconds()), true
 }

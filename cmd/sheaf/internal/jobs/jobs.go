@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/sheafgrid/sheaf/addons/commons"
-	"github.com/sheafgrid/sheaf/addons/porting"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -19,7 +18,7 @@ type app = terminal.Terminal
 type Command struct {
 	Run    runCommand           `cmd:"" help:"Run a whole job on this machine, without a cluster."`
 	Submit submitCommand        `cmd:"" help:"Submit a job."`
-	Quote  porting.QuoteCommand `cmd:"" help:"Estimate what a job will cost, and how long it will take."`
+	Quote  commons.QuoteCommand `cmd:"" help:"Estimate what a job will cost, and how long it will take."`
 	Bill   commons.BillCommand  `cmd:"" help:"Show what a job has cost, and check it against the public log."`
 	List   listCommand          `cmd:"" help:"List the cluster's jobs, newest first."`
 	Show   showCommand          `cmd:"" help:"Show the state of a job."`

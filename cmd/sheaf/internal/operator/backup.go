@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/backup"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -18,7 +19,7 @@ import (
 type backupCommand struct {
 	To   string `arg:"" name:"file" help:"File for the backup. If you specify a directory, the file is created there and named after the cluster and the time." placeholder:"FILE|DIR" type:"path"`
 	Keep uint   `help:"Keep this many of the cluster's backups in the directory, and delete older ones once the new one is checked. Default: keep all." placeholder:"N"`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *backupCommand) Run(a *app) error {
@@ -26,7 +27,7 @@ func (c *backupCommand) Run(a *app) error {
 	if c.Keep > 0 && !fsutil.IsDir(c.To) {
 		return terminal.Usagef("--keep needs a directory, but %s is not one; create it first", c.To)
 	}
-	s, err := c.operator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}

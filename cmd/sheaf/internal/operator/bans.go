@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -17,7 +18,7 @@ type banCommand struct {
 	For        time.Duration `help:"How long the ban lasts, such as 12h or 30d. At most 3650d." required:"" placeholder:"TIME"`
 	Reason     string        `help:"The reason, which is shown to the banned user." required:"" placeholder:"TEXT"`
 	CancelJobs bool          `help:"Proceed even if the account has running jobs. They are cancelled permanently."`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *banCommand) Run(a *app) error {
@@ -28,7 +29,7 @@ func (c *banCommand) Run(a *app) error {
 	if err := checkReason(c.Reason); err != nil {
 		return err
 	}
-	s, err := c.operator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}
@@ -58,7 +59,7 @@ func (c *banCommand) Run(a *app) error {
 
 type unbanCommand struct {
 	Who string `arg:"" name:"account-or-host" help:"The name or key of an account or a volunteer's machine. If the name is ambiguous, use account:NAME or machine:NAME."`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *unbanCommand) Run(a *app, s *session) error {
@@ -86,7 +87,7 @@ func (c *unbanCommand) Run(a *app, s *session) error {
 	return err
 }
 
-type bansCommand struct{ operatorFlags }
+type bansCommand struct{ operate.Flags }
 
 func (c *bansCommand) Run(a *app, s *session) error {
 	bans, err := admin.GetUpgraded[[]protocol.BanView](a.Context, s, protocol.PathBans)
@@ -117,7 +118,7 @@ func (c *bansCommand) Run(a *app, s *session) error {
 type cancelCommand struct {
 	Job    string `arg:"" help:"The job's ID. Names are not accepted, because they are not unique."`
 	Reason string `help:"The reason, which is shown to the job's publisher." required:"" placeholder:"TEXT"`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *cancelCommand) Run(a *app) error {
@@ -128,7 +129,7 @@ func (c *cancelCommand) Run(a *app) error {
 	if err := checkReason(c.Reason); err != nil {
 		return err
 	}
-	s, err := c.operator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -26,14 +27,14 @@ type forgetCommand struct {
 	Notice    *time.Duration `help:"Grace period in which publishers can still fetch the results. Default: the policy's notice_days. Only an admin can shorten it; 0 deletes the results now." placeholder:"TIME"`
 	Withdraw  bool           `help:"Withdraw the deletion notices and keep the results."`
 	Yes       bool           `help:"Do not ask for confirmation."`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *forgetCommand) Run(a *app) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	s, err := c.operator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -21,10 +22,10 @@ type keysCommand struct {
 	Replace keysReplaceCommand `cmd:"" help:"Replace a lost key, on a coordinator's own machine."`
 }
 
-type keysListCommand struct{ operatorFlags }
+type keysListCommand struct{ operate.Flags }
 
 func (c *keysListCommand) Run(a *app) error {
-	s, err := c.reader(a)
+	s, err := c.Observer(a)
 	if err != nil {
 		return err
 	}
@@ -80,14 +81,14 @@ type keysAddCommand struct {
 	Name string        `help:"Name of the key's owner. The name is public." placeholder:"NAME"`
 
 	Referee bool `help:"Also make the key a referee for every job, for: sheaf client --referee-for all."`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *keysAddCommand) Run(a *app) error {
 	if c.Role == protocol.RoleNone {
 		return terminal.Usagef("--role: expected admin, moderator or read-only; to revoke a role, use sheaf operator keys remove")
 	}
-	s, err := c.operator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}
@@ -103,7 +104,7 @@ func (c *keysAddCommand) Run(a *app) error {
 		Existed bool `json:"existed"`
 		protocol.Operator
 	}{done.Existed, o})
-	a.Say("%s's key has the role %s %s.", o.Name, o.Role, alreadyOrNow(done))
+	a.Say("%s's key has the role %s %s.", o.Name, o.Role, operate.AlreadyOrNow(done))
 	if o.Referee {
 		a.Say("It is a referee for every job. Start it with: sheaf client --join URL --referee-for all --account FILE")
 	}
@@ -112,7 +113,7 @@ func (c *keysAddCommand) Run(a *app) error {
 
 type keysRemoveCommand struct {
 	Operator string `arg:"" help:"The operator's name or key."`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *keysRemoveCommand) Run(a *app, s *session) error {
@@ -138,7 +139,7 @@ func (c *keysRemoveCommand) Run(a *app, s *session) error {
 type keysReplaceCommand struct {
 	Lost string `arg:"" help:"The lost key's name or public key, as listed by sheaf operator keys."`
 	Data string `help:"Data directory of a coordinator on this machine." required:"" type:"path" placeholder:"DIR"`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *keysReplaceCommand) Run(a *app) error {
@@ -156,7 +157,7 @@ func (c *keysReplaceCommand) Run(a *app) error {
 	if len(c.Server) == 0 {
 		c.Server = []string{node.URL}
 	}
-	s, err := c.reader(a)
+	s, err := c.Observer(a)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -18,7 +19,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-type membersCommand struct{ operatorFlags }
+type membersCommand struct{ operate.Flags }
 
 func (c *membersCommand) Run(a *app, s *session) error {
 	v, err := s.MembersOrStale(a.Context)
@@ -74,7 +75,7 @@ func freeText(bytes int64) string {
 	return quantity.BytesText(bytes)
 }
 
-type healthCommand struct{ operatorFlags }
+type healthCommand struct{ operate.Flags }
 
 func (c *healthCommand) Run(a *app, s *session) error {
 	v, err := s.MembersOrStale(a.Context)
@@ -101,7 +102,7 @@ func (c *healthCommand) Run(a *app, s *session) error {
 
 type transferCommand struct {
 	Name task.NodeID `arg:"" optional:"" help:"The new leader. Default: the most up-to-date coordinator."`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *transferCommand) Run(a *app, s *session) error {
@@ -120,7 +121,7 @@ func (c *transferCommand) Run(a *app, s *session) error {
 type addCommand struct {
 	Name task.NodeID   `arg:"" help:"The new coordinator, or one whose removal you want to cancel."`
 	Wait time.Duration `help:"How long to wait for the coordinator to become a voting member." default:"10m"`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *addCommand) Run(a *app, s *session) error {
@@ -138,7 +139,7 @@ func (c *addCommand) Run(a *app, s *session) error {
 type removeCommand struct {
 	Name task.NodeID   `arg:"" help:"The coordinator to remove."`
 	Wait time.Duration `help:"How long this command waits. The cluster finishes the removal in any case." default:"10m"`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *removeCommand) Run(a *app, s *session) error {
@@ -171,7 +172,7 @@ func inFolderOf(keyFile string, name task.NodeID) bool {
 type tokenCommand struct {
 	Data  string        `help:"Data directory of a coordinator on this machine. If omitted, the token is requested from the cluster with your operator key." type:"path" placeholder:"DIR"`
 	Valid time.Duration `help:"How long the token is valid. Default: ${default}." default:"24h" placeholder:"TIME"`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *tokenCommand) Run(a *app) error {
@@ -201,7 +202,7 @@ func (c *tokenCommand) token(a *app) (t protocol.JoinTokenView, err error) {
 		}
 		return t, err
 	}
-	s, err := c.operator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return t, err
 	}

@@ -3,14 +3,16 @@ package operator
 import (
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/boinc"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
 type minVersionCommand struct {
 	Version string `arg:"" optional:"" help:"The oldest version that gets work, such as 0.3.0, or none. If omitted, shows the current setting."`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *minVersionCommand) Run(a *app) error {
@@ -20,11 +22,11 @@ func (c *minVersionCommand) Run(a *app) error {
 	} else if _, err := protocol.ParseReleaseVersion(minimum); err != nil && c.Version != "" {
 		return terminal.Usagef("%w, or none", err)
 	}
-	s, err := c.upgradedOperator(a)
+	s, err := c.UpgradedOperator(a)
 	if err != nil {
 		return err
 	}
-	application, err := s.BOINCApplication(a.Context)
+	application, err := boinc.Served(a.Context, s)
 	if err != nil {
 		return err
 	}
@@ -59,7 +61,7 @@ func (c *minVersionCommand) Run(a *app) error {
 	}
 	a.Say("Clients older than %s get no new tasks, and tell their owners to update.", minimum)
 	a.Say("That affects %d of %s. List them with: sheaf operator machines outdated", outdated, terminal.Plural(machines, "machine"))
-	sayOutdatedBOINC(a, application, minimum)
+	boinc.SayOutdated(a, application, minimum)
 	if protocol.Outdated(cli.Version, minimum) {
 		a.Say("This program is only version %s. If that minimum is a mistake, run: sheaf operator min-version none", cli.Version)
 	}

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
-	"github.com/sheafgrid/sheaf/task/charter"
 )
 
 type publishersCommand struct {
@@ -17,7 +17,7 @@ type publishersCommand struct {
 	Only   []task.Key `help:"Only these accounts may publish." placeholder:"KEY"`
 	Add    []task.Key `help:"Put these accounts on the list." placeholder:"KEY"`
 	Remove []task.Key `help:"Take these accounts off the list." placeholder:"KEY"`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *publishersCommand) Run(a *app) error {
@@ -28,7 +28,7 @@ func (c *publishersCommand) Run(a *app) error {
 	if i := slices.IndexFunc(c.Add, func(key task.Key) bool { return slices.Contains(c.Remove, key) }); i >= 0 {
 		return terminal.Usagef("%s cannot be both added and removed; choose one", c.Add[i])
 	}
-	s, err := c.operator(a)
+	s, err := c.Operator(a)
 	switch {
 	case err != nil:
 		return err
@@ -92,26 +92,6 @@ func showPublishers(a *app, s *session) error {
 		}
 		a.Table([]string{"KEY", "NAME"}, rows)
 	}
-	return nil
-}
-
-type admitCommand struct {
-	Project string        `arg:"" help:"The project's name."`
-	Class   charter.Class `help:"The class: open, newcomer, education or civic." required:"" placeholder:"CLASS"`
-	operatorFlags
-}
-
-func (c *admitCommand) Run(a *app, s *session) error {
-	done, err := s.Call(a.Context, protocol.PurposeAdmit, protocol.Admit{Project: c.Project, Class: c.Class})
-	if err != nil {
-		return err
-	}
-	a.Print(struct {
-		Class   charter.Class `json:"class"`
-		Existed bool          `json:"existed"`
-		Project string        `json:"project"`
-	}{c.Class, done.Existed, c.Project})
-	a.Say("The project %s belongs to the class %s %s.", c.Project, c.Class, alreadyOrNow(done))
 	return nil
 }
 

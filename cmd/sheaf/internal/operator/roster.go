@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -13,11 +14,11 @@ import (
 
 type accountsCommand struct {
 	Text string `arg:"" optional:"" help:"List only accounts with this text in their name, key or notes."`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *accountsCommand) Run(a *app) error {
-	s, err := c.upgradedOperator(a)
+	s, err := c.UpgradedOperator(a)
 	if err != nil {
 		return err
 	}
@@ -42,11 +43,11 @@ func (c *accountsCommand) Run(a *app) error {
 type machinesCommand struct {
 	Text    string `arg:"" optional:"" help:"List only machines with this text in their name, key, account, system, client version or notes."`
 	Retired bool   `help:"Include machines that have left, or have not contacted the cluster for 30 days."`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *machinesCommand) Run(a *app) error {
-	s, err := c.upgradedOperator(a)
+	s, err := c.UpgradedOperator(a)
 	if err != nil {
 		return err
 	}

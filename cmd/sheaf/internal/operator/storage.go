@@ -3,12 +3,13 @@ package operator
 import (
 	"context"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
-type storageCommand struct{ operatorFlags }
+type storageCommand struct{ operate.Flags }
 
 func (c *storageCommand) Run(a *app) error {
 	s, err := c.Reader(a)

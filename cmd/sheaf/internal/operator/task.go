@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
@@ -29,14 +30,14 @@ type taskCommand struct {
 	Level uint8  `help:"Level of the job: 0 for its own tasks, higher for its reduction." placeholder:"N"`
 	State string `help:"Download the checkpoint with this digest or digest prefix." placeholder:"DIGEST"`
 	To    string `help:"New file to save the checkpoint in." type:"path" placeholder:"FILE"`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *taskCommand) Run(a *app) error {
 	if (c.State == "") != (c.To == "") {
 		return terminal.Usagef("--state DIGEST and --to FILE must be used together")
 	}
-	s, err := c.operator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}

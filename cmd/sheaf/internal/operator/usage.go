@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -17,7 +18,7 @@ import (
 type usageCommand struct {
 	By  []string `help:"Group by month, account, project, or several of these, separated by commas." default:"month,account,project" enum:"month,account,project" placeholder:"WHAT"`
 	CSV bool     `name:"csv" help:"Print CSV, with sizes in bytes."`
-	operatorFlags
+	operate.Flags
 }
 
 func (c *usageCommand) Run(a *app) error {
@@ -27,7 +28,7 @@ func (c *usageCommand) Run(a *app) error {
 	if len(c.By) == 0 {
 		return terminal.Usagef("--by: expected month, account, project, or several of them")
 	}
-	s, err := c.operator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,50 @@
+package boinc
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/sheafgrid/sheaf/addons/boinc/boincimport"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+)
+
+// ImportCommand is sheaf import boinc.
+type ImportCommand struct {
+	Dir            string `arg:"" help:"The project's directory, or one with an application's files and templates."`
+	App            string `help:"The application, if the project has several." placeholder:"NAME"`
+	Jobs           string `help:"File with one line per job, in the format of create_work --stdin. Default: one job." placeholder:"FILE"`
+	InputTemplate  string `help:"Default: templates/NAME_in." placeholder:"FILE"`
+	OutputTemplate string `help:"Default: templates/NAME_out." placeholder:"FILE"`
+	Out            string `help:"New directory for the job file. Default: NAME-job." placeholder:"DIR"`
+}
+
+func (c *ImportCommand) Run(a *app) error {
+	m, err := boincimport.Read(a.Context, boincimport.Source{
+		Dir: c.Dir, App: c.App, Jobs: c.Jobs, InputTemplate: c.InputTemplate, OutputTemplate: c.OutputTemplate,
+	})
+	if obstacles, ok := errors.AsType[boincimport.Obstacles](err); ok {
+		return cli.RefuseImport(a, "application", obstacles)
+	}
+	if err != nil {
+		return err
+	}
+	path, err := m.Write(cmp.Or(c.Out, m.Handle()+"-job"))
+	if err != nil {
+		return err
+	}
+	if err := cli.ConfirmImport(a, path, m); err != nil {
+		return err
+	}
+	form := "as a native program"
+	if m.InImage {
+		form = "in a small image, which gives the program a directory like BOINC's slot"
+	}
+	a.Say("Wrote %s, with %s.", path, terminal.Plural(m.Tasks, "task"))
+	a.Say("It runs %s %s.", terminal.Printable(m.Program), form)
+	a.Say("\nDifferences from BOINC:")
+	cli.SayPoints(a, append(m.Notes, "Only volunteers with Linux who allow your project's native programs get these tasks; BOINC clients never do. "+
+		"A WebAssembly build would reach all volunteers (docs/use/porting.md)."))
+	a.Say("\nTry it on this machine:\n\n    sheaf job run %s", terminal.ShellWord(path))
+	return nil
+}

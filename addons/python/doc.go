@@ -1,0 +1,14 @@
+// Package python helps Sheaf run Python scripts unchanged. Its subpackages read a script, without running it, to find
+// the arguments, files and directories that it uses. This package has the commands for the WebAssembly build of CPython:
+// sheaf app python shows or builds it, and sheaf operator python publishes it on a cluster.
+//
+// # What it needs from the core
+//
+// Package publisher consults the subpackages while it plans a job, and publisher/cpython finds runtimes and packs
+// scripts. The commands try a runtime with publisher/local, and upload it like any other program.
+//
+// # How it is tested
+//
+// The script readers have table-driven tests and fuzz targets. The CI parts "python" and "science" build the real
+// runtimes, and run scripts with them on this machine and on clusters.
+package python

@@ -1,0 +1,142 @@
+package python
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
+	"github.com/sheafgrid/sheaf/coordinator/admin"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// PublishCommand is sheaf operator python.
+type PublishCommand struct {
+	File    string `arg:"" optional:"" help:"The runtime. Default: the python.wasm that came with this program, and the large runtimes if they are installed." placeholder:"FILE"`
+	Project string `help:"The operator's project that holds the runtime, created if necessary." default:"sheaf-python" placeholder:"NAME"`
+	operate.Flags
+}
+
+// publishedRuntime is the command's JSON output.
+type publishedRuntime struct {
+	Existed bool        `json:"existed"`
+	Program task.Digest `json:"program"`
+	Project string      `json:"project"`
+	Python  string      `json:"python"`
+
+	Large map[string]*publishedRuntime `json:"large,omitempty"` // published along with it, by stack
+}
+
+func (c *PublishCommand) Run(a *app) error {
+	if err := task.CheckHandle(c.Project); err != nil {
+		return terminal.Usagef("--project: %w", err)
+	}
+	s, err := c.Operator(a)
+	if err != nil {
+		return err
+	}
+	if _, err := s.Members(a.Context); err != nil { // otherwise any publisher could take the project's name by mistake
+		return err
+	}
+	published, err := c.publishFile(a, s, c.File)
+	if err == nil && c.File == "" {
+		published.Large, err = c.publishLarge(a, s)
+	}
+	if err != nil {
+		return err
+	}
+	a.Print(published)
+	return nil
+}
+
+// publishLarge publishes the large runtimes that are installed. Those in the cache may be another cluster's.
+func (c *PublishCommand) publishLarge(a *app, s *admin.Client) (map[string]*publishedRuntime, error) {
+	all := map[string]*publishedRuntime{}
+	for _, stack := range []cpython.Stack{cpython.Data, cpython.Science} {
+		file := cpython.Tools{}.Find(stack)
+		if file == "" {
+			a.Say("Skipped %s, which is not installed (docs/use/python-libraries.md).", stack.File())
+			continue
+		}
+		published, err := c.publishFile(a, s, file)
+		if err != nil {
+			return nil, fmt.Errorf("publishing %s: %w", stack.File(), err)
+		}
+		all[stack.String()] = published
+	}
+	return all, nil
+}
+
+// publishFile publishes a runtime, or the default one if file is empty.
+func (c *PublishCommand) publishFile(a *app, s *admin.Client, file string) (*publishedRuntime, error) {
+	p, path, err := LoadRuntime(a.Context, cpython.Tools{Cache: cli.ServerFlags{}.Python(a).Cache}, file)
+	if errors.Is(err, cpython.ErrNoRuntime) {
+		return nil, fmt.Errorf("%w. Specify the runtime file from a release, or build it first with: sheaf app python --build", cpython.ErrNoRuntime)
+	}
+	if err != nil {
+		return nil, err
+	}
+	name, stack, err := identify(a, path, p.Module)
+	if err != nil {
+		return nil, err
+	}
+	done, err := c.publish(a, s, p, stack, filepath.Dir(path))
+	if protocol.HasCode(err, protocol.CodeConflict) {
+		return nil, fmt.Errorf("%w (with --project)", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	digest := task.Sum(p.Module)
+	a.Say("Published %s (%s, %s). Publishers without %s will now download it from the cluster.", name, digest.Short(), quantity.BytesText(len(p.Module)), stack.File())
+	return &publishedRuntime{Existed: done.Existed, Program: digest, Project: c.Project, Python: name}, nil
+}
+
+// publishLicenses publishes the notices that lie in a runtime's directory.
+func (c *PublishCommand) publishLicenses(a *app, s *admin.Client, stack cpython.Stack, dir string) error {
+	for i, name := range stack.LicenseFiles() {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if errors.Is(err, os.ErrNotExist) {
+			a.Warn("%s is not in %s; to publish these licenses with the runtime, copy the file there from a release and repeat this command", name, dir)
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		wrapped := &publisher.Program{Module: cpython.WrapLicenses(text), Meter: wasm.BaseMeter}
+		_, err = s.UploadProgram(a.Context, c.Project, protocol.PythonLicenseApps[i], name, wrapped)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *PublishCommand) publish(a *app, s *admin.Client, p *publisher.Program, stack cpython.Stack, dir string) (*protocol.Done, error) {
+	ctx := a.Context
+	before, err := account.Get[protocol.PythonView](ctx, s.Account, protocol.PathPython)
+	if err != nil {
+		return nil, cli.IfNotFound(err, "update the coordinators first")
+	}
+	if _, err := s.Call(ctx, protocol.PurposeCreateProject, protocol.CreateProject{Name: c.Project, AccountName: s.Name()}); err != nil {
+		return nil, err
+	}
+	err = c.publishLicenses(a, s, stack, dir)
+	if err != nil {
+		return nil, err
+	}
+	done, err := s.UploadProgram(ctx, c.Project, protocol.PythonApps[stack], stack.File(), p)
+	if err == nil && done.Existed && before.Runtimes()[stack] != task.Sum(p.Module) {
+		err = fmt.Errorf("project %s already has this runtime, but the runtime was superseded by %s; to roll back, specify a new project with --project", c.Project, before.Runtimes()[stack].Short())
+	}
+	return done, err
+}
