@@ -1,6 +1,3 @@
-// Package batch runs a client for the length of one allocation of a batch system, such as a Slurm job or a Kubernetes
-// pod. Each run is a new host with a temporary data directory. It uses the resources that it was given, and signs off
-// from its clusters when its time is up, when it has been idle for too long, or when its context ends.
 package batch
 
 import (
@@ -17,9 +14,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/batch/sharedcache"
-	"github.com/sheafgrid/sheaf/addons/desktop/diary"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
-	"github.com/sheafgrid/sheaf/addons/desktop/rules"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -138,17 +133,15 @@ func (c *Config) newClient(ctx context.Context, dir string) (*steer.Client, erro
 	c.Say(fmt.Sprintf("Using %s; a task may have up to %s.", resources, quantity.BytesText(cfg.Rules.Memory)))
 	c.Say(fmt.Sprintf("Temporary directory: %s. Shared cache: %s.", filepath.Dir(dir), cmp.Or(c.CacheDir, "off")))
 
-	cfg.Dir, cfg.Node, cfg.Sense = dir, machine.NodeName(), func() plan.Machine { return here }
+	cfg.Dir, cfg.Sense = dir, func() plan.Machine { return here }
 	cfg.Code = sandbox.NewCodeCache(filepath.Join(dir, "code"), userdir.CodeCacheSize)
 	runner := sandbox.Runner{Command: command, Code: cfg.Code, Batch: true}
 	runner.Compiled = func() { time.AfterFunc(time.Second, debug.FreeOSMemory) } // the machine code passed through this process
 	cfg.Sandbox = runner
 	probes := steer.NewProbes(ctx, runner, dir)
 	cfg.RunsNative = steer.Announced(c.Say, "Native programs", probes.Native)
-	cfg.RunsImages = steer.Announced(c.Say, "Container images", probes.Image)
-	cfg.RunsImage2 = steer.Announced(c.Say, "Container images of version 2", probes.Image2)
-	history, err := diary.Open(filepath.Join(dir, diary.FileName))
-	return &steer.Client{Config: cfg, Rules: filepath.Join(dir, rules.FileName), Here: here, Probes: probes, Diary: history}, err
+	owner := &steer.Client{Config: cfg, Here: here, Probes: probes}
+	return owner, owner.Prepare(c.Say)
 }
 
 // compute runs the client until the watcher stops it, or until it fails.

@@ -27,7 +27,7 @@ func TestParseUntil(t *testing.T) {
 		"2030-01-31T14:00:00+0200": 60, "@1896091200": 60, "1896091200": 60,
 		"": 0, "0": 0, "90": 0, "-5m": 0, "25:00": 0, "2030-01-31T11:00": 0, "tomorrow": 0, // rejected
 	} {
-		got, err := ParseUntil(text, noon)
+		got, err := parseUntil(text, noon)
 		if (err != nil) != (minutes == 0) || err == nil && got.Sub(noon) != minutes*time.Minute {
 			t.Errorf("%q: got %v, %v; want %d minutes", text, got, err, minutes)
 		}
@@ -38,7 +38,7 @@ func FuzzParseUntil(f *testing.F) {
 	f.Add("1h30m")
 	f.Add("2030-01-31T14:00:00Z")
 	f.Fuzz(func(t *testing.T, text string) {
-		end, err := ParseUntil(text, noon)
+		end, err := parseUntil(text, noon)
 		if stop := stopTime(end, noon); err == nil && (!stop.After(noon) || stop.After(end)) {
 			t.Errorf("the client would stop at %v to end at %v", stop, end)
 		}

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// StopSignals are the signals with which batch systems end a job, or warn that they are about to.
-var StopSignals = []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGXCPU}
+// stopSignals are the signals with which batch systems end a job, or warn that they are about to.
+var stopSignals = []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGXCPU}
 
 func isMine(info fs.FileInfo) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)

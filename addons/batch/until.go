@@ -10,9 +10,9 @@ import (
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
-// ParseUntil reads an end time: a duration, the next occurrence of a time of day, a timestamp, or Unix seconds. Times
+// parseUntil reads an end time: a duration, the next occurrence of a time of day, a timestamp, or Unix seconds. Times
 // without a zone are in the zone of now.
-func ParseUntil(text string, now time.Time) (time.Time, error) {
+func parseUntil(text string, now time.Time) (time.Time, error) {
 	end, ok := parseTime(strings.TrimSpace(text), now)
 	switch {
 	case !ok:

@@ -1,5 +1,3 @@
-// Package desktop implements "sheaf client": the commands that run a volunteer's client, and that inspect and control
-// it from another process. The work is done by the packages under client.
 package desktop
 
 import (
@@ -16,9 +14,9 @@ import (
 
 type app = terminal.Terminal
 
-// Command is the grammar of "sheaf client".
-type Command struct {
-	Run foregroundCommand `cmd:"" default:"withargs" help:"Let this machine compute for science. You can leave out the word run."`
+// Command is the grammar of "sheaf client". R is RunCommand, or a command that extends it with further modes.
+type Command[R any] struct {
+	Run R `cmd:"" default:"withargs" help:"Let this machine compute for science. You can leave out the word run."`
 
 	Status   statusCommand   `cmd:"" help:"Show what the client is doing, and why."`
 	Top      topCommand      `cmd:"" help:"Watch the client live in this terminal."`

@@ -15,7 +15,7 @@ import (
 
 type installCommand struct {
 	Print bool `help:"Only show the service's definition."`
-	runCommand
+	RunCommand
 }
 
 func (c *installCommand) Run(a *app) error {
@@ -74,7 +74,7 @@ func (c *installCommand) unit() (*service.Unit, error) {
 		u.KeyFrom = c.Account
 	}
 	c.Data = u.Data
-	if err := c.checkFlags(); err != nil {
+	if err := c.CheckFlags(); err != nil {
 		return nil, err
 	}
 	args, err := c.backgroundArgs(u.Account)
@@ -86,7 +86,7 @@ func (c *installCommand) unit() (*service.Unit, error) {
 }
 
 // checkJoin keeps permissions that are meant for one cluster from being saved for another.
-func (c *runCommand) checkJoin(a *app) error {
+func (c *RunCommand) checkJoin(a *app) error {
 	if len(c.Join) == 0 || len(c.Allow)+len(c.AllowNative) == 0 {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (c *runCommand) checkJoin(a *app) error {
 
 // backgroundArgs returns the arguments with which a service manager or a supervisor runs this client. Projects and limits
 // are not among them: they are saved in the rules file, so that the owner's later changes survive a restart.
-func (c *runCommand) backgroundArgs(account string) ([]string, error) {
+func (c *RunCommand) backgroundArgs(account string) ([]string, error) {
 	args := []string{"client", "run", "--data", c.Data, "--account", account}
 	for _, url := range c.Join {
 		r, err := manage.Connect(remote.Config{URLs: []string{url}, PlainHTTP: c.PlainHTTP}) // checks the URL without sending anything

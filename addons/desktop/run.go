@@ -7,32 +7,24 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync/atomic"
-	"time"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
-	"github.com/sheafgrid/sheaf/addons/desktop/diary"
-	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/page"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
-	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
-	"github.com/sheafgrid/sheaf/addons/desktop/update"
 	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/remote"
-	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/lab/liar"
-	"github.com/sheafgrid/sheaf/lab/script"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-type runCommand struct {
+// RunCommand is "sheaf client run". The commands that start a client in the background take the same flags.
+type RunCommand struct {
 	Join        []string  `help:"URL of any coordinator of the cluster. Needed only the first time." placeholder:"URL"`
 	Setup       bool      `help:"If the client has no cluster yet, wait until you choose one on its web page."`
 	Allow       []string  `help:"Projects that may run here, separated by commas, or all. In batch mode, PROJECT@ADDRESS names a partner's project." placeholder:"PROJECT"`
@@ -57,16 +49,44 @@ type runCommand struct {
 }
 
 // Run volunteers this machine until it is interrupted.
-func (c *runCommand) Run(a *app) error {
+func (c *RunCommand) Run(a *app, lab Lab) error {
 	terminal.OutliveReaders()
 	a.IgnoreWriteErrors()
-	command, err := sandbox.ChildCommand()
-	if err != nil {
-		return err
-	}
 	if c.RefereeFor == control.All {
 		return c.refereeCluster(a)
 	}
+	if err := c.resolveFlags(a); err != nil {
+		return err
+	}
+	sensors, err := c.openSensors(a.Context, c.Data, lab)
+	if err != nil {
+		return err
+	}
+	defer sensors.Close()
+	if err := os.MkdirAll(c.Data, 0o700); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+
+	s := &session{RunCommand: c, lab: lab, sensors: sensors, screen: newScreen(a)}
+	s.simulation, _ = sensors.(Simulation)
+	s.card = gpu.NewLender(gpu.Helper{}, func(why error) { s.tell(client.CardEvent(why)) })
+	defer s.card.Allow(gpu.Off, false)
+	cluster, stopped, err := s.open(a)
+	if stopped {
+		a.Say("Stopped.")
+	}
+	if stopped || err != nil {
+		return err
+	}
+	servePage, err := c.finishSetup(a, s.owner, cluster)
+	if err != nil {
+		return errors.Join(err, s.owner.Close())
+	}
+	return s.serve(a, servePage)
+}
+
+// resolveFlags chooses the data directory, fills in the account and name that it remembers, and checks the result.
+func (c *RunCommand) resolveFlags(a *app) error {
 	if c.Data == "" && c.RefereeFor != "" {
 		c.Data = filepath.Join(userdir.Data(), "referee-"+c.RefereeFor)
 	}
@@ -76,151 +96,23 @@ func (c *runCommand) Run(a *app) error {
 		return err
 	}
 	c.Account, c.Name = manage.AccountFile(c.Data, c.Account), cmp.Or(c.Name, manage.Name(c.Data))
-	if err := c.checkFlags(); err != nil {
+	if err := c.CheckFlags(); err != nil {
 		return badUsage(err)
 	}
-	sensors, err := c.openSensors(a.Context, c.Data)
-	if err != nil {
-		return err
-	}
-	defer sensors.Close()
-	if err := os.MkdirAll(c.Data, 0o700); err != nil {
-		return fmt.Errorf("data directory: %w", err)
-	}
-	starting, started := a.Context, func() bool { return false }
-	if !onTrial() {
-		starting, started = supervise.Starting(a.Context, c.Data)
-	}
-	defer started()
-	here := machine.ForTasks(sensors.Known(time.Now()))
-	own, err := c.startRules(starting, a, here)
-	if err != nil {
-		return err
-	}
+	return nil
+}
 
-	screen := newScreen(a)
-	log := screen.logger(c.Verbose)
-	probes := steer.NewProbes(a.Context, sandbox.Runner{Command: command, Eager: true}, c.Data)
-	if len(own.Native) > 0 {
-		if err := probes.Native(); err != nil {
-			a.Say("Native programs are disabled: %v.", err)
-			screen.noNative = true
-		}
+// ClientConfig returns the part of an agent's configuration that follows from the flags and the rules alone.
+func (c *RunCommand) ClientConfig(own plan.Rules) client.Config {
+	return client.Config{
+		Dir: c.Data, URLs: c.Join, PlainHTTP: c.PlainHTTP, AccountKey: c.Account, AccountName: c.Name, HostName: c.Name,
+		Version: cli.Version, Referee: c.RefereeFor, Rules: own, Random: remote.NewRandom(), Trail: c.Trail,
 	}
-	cluster, err := c.introduce(starting, a, log, own)
-	if err == nil && cluster.IsZero() {
-		err = c.checkNewPermissions(starting, own, here)
-	}
-	if starting.Err() != nil && a.Context.Err() == nil {
-		a.Say("Stopped.")
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if c.RefereeFor != "" {
-		a.Say("This client is a referee: it computes only disputed tasks, and a sample of each job.")
-	}
-
-	group, err := sandbox.OwnGroup()
-	if err != nil {
-		log.Warn("cannot use the cgroup assigned to this client; it will monitor its tasks itself", "error", err)
-	}
-	go logProtection(a.Context, log) // after OwnGroup, which needs the cgroup to be free of other processes
-	owner := &steer.Client{Rules: manage.RulesFile(c.Data), Setup: c.Setup, Here: *here, Probes: probes, Intensity: sensors.Intensity}
-	owner.Diary, err = diary.Open(filepath.Join(c.Data, diary.FileName))
-	if owner.Diary == nil {
-		return err
-	}
-	if err != nil {
-		log.Warn("cannot read the daily history", "error", err)
-	}
-	var restarting atomic.Bool // the client keeps its tasks on exit, because an update restarts it at once
-	restarting.Store(onTrial())
-	player, simulated := sensors.(*script.Player)
-	code := sandbox.NewCodeCache(filepath.Join(c.Data, "code"), userdir.CodeCacheSize)
-	tell := func(e client.Event) { screen.event(e); owner.Event(e) }
-	card := gpu.NewLender(gpu.Helper{}, func(why error) { tell(client.CardEvent(why)) })
-	defer card.Allow(gpu.Off, false)
-	owner.Config = client.Config{
-		Dir: c.Data, URLs: c.Join, PlainHTTP: c.PlainHTTP, AccountKey: c.Account, AccountName: c.Name, HostName: c.Name, Version: cli.Version,
-		Referee: c.RefereeFor, Rules: own, Sandbox: sandbox.Runner{Command: command, Code: code, Group: group, Card: card}, Code: code, Random: remote.NewRandom(), Logger: log, Trail: c.Trail,
-		Observe: screen.event, Feel: sensors.Feel, Slept: machine.Slept, Card: card, Node: machine.NodeName(),
-		Returns:    restarting.Load,
-		RunsNative: func() bool { return probes.Native() == nil },
-		RunsImages: steer.Announced(screen.say, "Container images", probes.Image),
-		RunsImage2: steer.Announced(screen.say, "Container images of version 2", probes.Image2),
-		Sense: func() plan.Machine {
-			m := plan.Machine{Cores: here.Cores, Memory: here.Memory, Asleep: simulated && !player.Awake(time.Now())}
-			if !screen.noNative {
-				m.Platform = sandbox.NativePlatform()
-			}
-			return m
-		},
-	}
-	if !urgent() {
-		owner.Config.Processors = machine.Processors // tasks yield to other programs
-	}
-	if c.Lie > 0 {
-		lies := liar.Lies{Seed: c.LieSeed, Percent: c.Lie, After: c.LieFrom}
-		if err := lies.Install(&owner.Config); err != nil {
-			return badUsage(err)
-		}
-	}
-
-	if err := owner.Open(); err != nil {
-		if errors.Is(err, client.ErrBadConfig) {
-			return badUsage(err)
-		}
-		return err
-	}
-	stopped := started()
-	if stopped {
-		a.Say("Stopped.")
-		return owner.Close()
-	}
-	servePage, err := c.finishSetup(a, owner, cluster)
-	if err != nil {
-		return errors.Join(err, owner.Close())
-	}
-
-	ctx, stop := context.WithCancel(a.Context)
-	defer stop()
-	var restart func(*app) error
-	notify := !simulated && c.Lie == 0 && !urgent() && !onTrial() // demos, tests and trials have no owner to notify
-	err = owner.Serve(ctx, notify, sensors.Run, servePage,
-		func(ctx context.Context) { screen.follow(ctx, owner) },
-		func(ctx context.Context) { followScript(ctx, player, tell) },
-		func(ctx context.Context) { c.sampleProject(ctx, owner, log) },
-		func(ctx context.Context) {
-			if restart = awaitUpdate(ctx, owner); restart != nil {
-				restarting.Store(true)
-				stop()
-			}
-		})
-	kept := len(owner.Status().Tasks)
-	err = errors.Join(err, owner.Close())
-	screen.end()
-	if err == nil && a.Context.Err() == nil && restart != nil {
-		err = restart(a)
-	}
-	if a.Context.Err() == nil || err != nil && !errors.Is(err, context.Canceled) {
-		return err
-	}
-	if kept == 0 {
-		a.Say("Stopped. No tasks remain on this machine.")
-	} else {
-		a.Say("Stopped. Saved for the next start: %s, in %s.", terminal.Plural(kept, "task"), c.Data)
-	}
-	if c.RefereeFor != "" {
-		a.Say("Without a referee, volunteers decide the disputes of %s by vote, and results become final without a sample.", c.RefereeFor)
-	}
-	return nil // Ctrl-C is the normal way to stop a client
 }
 
 // checkNewPermissions is for a cluster in --join that did not answer. The flags may repeat the saved permissions, as a
 // service's do, but may add to them only if the address is known to be that of the client's cluster.
-func (c *runCommand) checkNewPermissions(ctx context.Context, own plan.Rules, here *plan.Machine) error {
+func (c *RunCommand) checkNewPermissions(ctx context.Context, own plan.Rules, here *plan.Machine) error {
 	saved, err := rules.Load(manage.RulesFile(c.Data), here)
 	if len(c.Join) == 0 || own.Left || err == nil && !own.Exceeds(&saved.Projects) {
 		return nil
@@ -230,7 +122,7 @@ func (c *runCommand) checkNewPermissions(ctx context.Context, own plan.Rules, he
 
 // finishSetup does the steps that need the lock on the data directory: it checks that the directory belongs to the
 // cluster in --join, saves the owner's choices, and opens the client's page. It returns a function that serves the page.
-func (c *runCommand) finishSetup(a *app, owner *steer.Client, cluster task.ClusterID) (func(context.Context), error) {
+func (c *RunCommand) finishSetup(a *app, owner *steer.Client, cluster task.ClusterID) (func(context.Context), error) {
 	st := owner.Status()
 	if !st.Cluster.IsZero() && !cluster.IsZero() && st.Cluster != cluster {
 		return nil, manage.OtherCluster(c.Data, st.Cluster, c.Join[0], cluster)
@@ -268,9 +160,3 @@ func (c *runCommand) finishSetup(a *app, owner *steer.Client, cluster task.Clust
 		}
 	}, nil
 }
-
-// urgent reports whether a demo or a test is waiting for this client's tasks.
-func urgent() bool { return os.Getenv(sandbox.Urgent) != "" }
-
-// onTrial reports whether an older version has started this process to test an update.
-func onTrial() bool { return os.Getenv(update.TrialMark) != "" }

@@ -26,7 +26,7 @@ import (
 
 // introduce tells the owner what this machine is about to run, and returns the cluster's ID if the cluster answers. An
 // unreachable cluster is not an error, because the client keeps trying.
-func (c *runCommand) introduce(ctx context.Context, a *app, log *slog.Logger, rules plan.Rules) (cluster task.ClusterID, err error) {
+func (c *RunCommand) introduce(ctx context.Context, a *app, log *slog.Logger, rules plan.Rules) (cluster task.ClusterID, err error) {
 	if len(c.Join) == 0 && !manage.HasRun(c.Data) {
 		return cluster, nil // with --setup, the page does the introduction
 	}

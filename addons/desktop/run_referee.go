@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
-	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
@@ -18,7 +17,7 @@ import (
 
 // refereeCluster is the referee of all the cluster's jobs until it is interrupted. It needs no client, since it takes no
 // tasks from the scheduler.
-func (c *runCommand) refereeCluster(a *app) error {
+func (c *RunCommand) refereeCluster(a *app) error {
 	if len(c.Join) == 0 {
 		return badUsage(errors.New("which cluster? Specify a coordinator with --join URL"))
 	}
@@ -35,13 +34,14 @@ func (c *runCommand) refereeCluster(a *app) error {
 }
 
 // sampleProject certifies a project's jobs while the client settles their disputes.
-func (c *runCommand) sampleProject(ctx context.Context, owner *steer.Client, log *slog.Logger) {
-	for c.RefereeFor != "" && pace.Sleep(ctx, time.Second) {
-		servers := owner.Status().Members // none until the client has reached the cluster
+func (s *session) sampleProject(ctx context.Context) {
+	log := s.owner.Config.Logger
+	for s.RefereeFor != "" && pace.Sleep(ctx, time.Second) {
+		servers := s.owner.Status().Members // none until the client has reached the cluster
 		if len(servers) == 0 {
 			continue
 		}
-		err := c.sample(ctx, slices.Concat(c.Join, servers), log)
+		err := s.sample(ctx, slices.Concat(s.Join, servers), log)
 		if ctx.Err() == nil {
 			log.Warn(fmt.Sprintf("This referee cannot sample jobs, and will try again in ten minutes: %v", err))
 			pace.Sleep(ctx, 10*time.Minute)
@@ -50,7 +50,7 @@ func (c *runCommand) sampleProject(ctx context.Context, owner *steer.Client, log
 }
 
 // sample certifies the jobs that --referee-for names, until ctx ends.
-func (c *runCommand) sample(ctx context.Context, servers []string, log *slog.Logger) error {
+func (c *RunCommand) sample(ctx context.Context, servers []string, log *slog.Logger) error {
 	own, err := account.Connect(ctx, account.Config{Servers: servers, KeyFile: c.Account, PlainHTTP: c.PlainHTTP})
 	if err != nil {
 		return err

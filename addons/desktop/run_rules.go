@@ -17,8 +17,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// checkFlags rejects invalid or contradictory flags before anything is written. It rounds --memory up to whole pages.
-func (c *runCommand) checkFlags() error {
+// CheckFlags rejects invalid or contradictory flags before anything is written. It rounds --memory up to whole pages.
+func (c *RunCommand) CheckFlags() error {
 	if c.Memory != nil {
 		if err := c.Memory.CheckMemory(); err != nil {
 			return err
@@ -45,7 +45,7 @@ func (c *runCommand) checkFlags() error {
 		return errors.New("--allow takes PROJECT@ADDRESS only with --batch; start the client without that project, then run: sheaf client allow PROJECT@ADDRESS")
 	}
 	r := unconditional
-	c.applyFlags(&r)
+	c.ApplyFlags(&r)
 	err := r.Validate()
 	if err == nil && len(c.Join) == 0 && !c.Setup && !manage.HasRun(c.Data) {
 		return errors.New("which cluster? Specify a coordinator with --join URL, or use --setup to choose in your browser")
@@ -56,9 +56,9 @@ func (c *runCommand) checkFlags() error {
 // unconditional holds the initial rules of a client that computes regardless of what else the machine is doing.
 var unconditional = plan.Rules{Memory: plan.UsualMemory, When: plan.Conditions{Grace: plan.UsualGrace, Load: plan.AllLoad}}
 
-// applyFlags overrides the projects, cores and memory in r with the flags that were given. --allow replaces the allowed
+// ApplyFlags overrides the projects, cores and memory in r with the flags that were given. --allow replaces the allowed
 // projects, whereas --allow-native only adds to them.
-func (c *runCommand) applyFlags(r *plan.Rules) {
+func (c *RunCommand) ApplyFlags(r *plan.Rules) {
 	if len(c.Allow) > 0 || c.RefereeFor != "" {
 		r.AllowAll, r.Allow, r.Native = false, nil, nil
 	}
@@ -90,7 +90,7 @@ func (c *runCommand) applyFlags(r *plan.Rules) {
 
 // ownRules returns the saved rules, overridden by the flags. At the first start, a volunteer who gives no --cores gets
 // the standard preset. The caller saves the result once it has the data directory to itself.
-func (c *runCommand) ownRules(m *plan.Machine) (plan.Rules, error) {
+func (c *RunCommand) ownRules(m *plan.Machine) (plan.Rules, error) {
 	r, err := rules.Load(manage.RulesFile(c.Data), m)
 	switch {
 	case rules.Missing(err):
@@ -102,7 +102,7 @@ func (c *runCommand) ownRules(m *plan.Machine) (plan.Rules, error) {
 	case err != nil:
 		return r, terminal.Usagef("%w\nCorrect the file, or delete it and use --allow and --cores", err)
 	}
-	c.applyFlags(&r)
+	c.ApplyFlags(&r)
 	r.Finishing = false // starting the client cancels an earlier "sheaf client finish"
 	if c.GPU {
 		r.When.Card.Allowed = true
@@ -112,7 +112,7 @@ func (c *runCommand) ownRules(m *plan.Machine) (plan.Rules, error) {
 
 // startRules is like ownRules, but gives the permissions in the flags to the cluster in --join even if that is not the
 // first cluster, and drops them if the owner has left it. Afterwards, c.Join refers to the first cluster.
-func (c *runCommand) startRules(ctx context.Context, a *app, m *plan.Machine) (plan.Rules, error) {
+func (c *RunCommand) startRules(ctx context.Context, a *app, m *plan.Machine) (plan.Rules, error) {
 	limits := *c
 	limits.Allow, limits.AllowNative = nil, nil
 	r, err := limits.ownRules(m)
@@ -127,10 +127,10 @@ func (c *runCommand) startRules(ctx context.Context, a *app, m *plan.Machine) (p
 		a.Warn("ignoring --join and any projects in the flags, because %s", target.Ignored)
 	case target.Other != nil:
 		other := plan.Rules{Projects: target.Other.Projects}
-		c.applyFlags(&other)
+		c.ApplyFlags(&other)
 		target.Other.Projects = other.Projects
 	case !r.Left:
-		c.applyFlags(&r)
+		c.ApplyFlags(&r)
 	case len(c.Allow)+len(c.AllowNative) > 0:
 		a.Warn("ignoring the projects in the flags, because you have left this client's first cluster; name their cluster with --join URL")
 	}

@@ -62,7 +62,7 @@ func TestOwnRules(t *testing.T) {
 		if err := os.WriteFile(manage.RulesFile(dir), []byte(c.kept), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		r, err := (&runCommand{Data: dir, Allow: c.allow, AllowNative: c.native}).ownRules(here)
+		r, err := (&RunCommand{Data: dir, Allow: c.allow, AllowNative: c.native}).ownRules(here)
 		if err != nil || r.AllowAll != c.all || !slices.Equal(r.Allow, c.allowed) || !slices.Equal(r.Native, c.natives) {
 			t.Errorf("%s: all %v, %q, native %q, %v", c.name, r.AllowAll, r.Allow, r.Native, err)
 		}

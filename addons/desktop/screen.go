@@ -36,6 +36,20 @@ func newScreen(a *app) *screen {
 	return s
 }
 
+// LogEvents calls run, and prints a plain line for each event that it observes, even on a terminal. It is meant for
+// unattended clients. observe must not be called after run has returned.
+func LogEvents(a *app, verbose bool, run func(log *slog.Logger, observe func(client.Event))) {
+	s := newScreen(a)
+	s.width, s.noNative = 0, true // the advice on native programs names commands that need a control socket
+	go func() {
+		defer close(s.events)
+		run(s.logger(verbose), s.event)
+	}()
+	for e := range s.events {
+		s.show(e)
+	}
+}
+
 // event queues an event for printing. It never blocks: if the queue is full, the event is dropped.
 func (s *screen) event(e client.Event) {
 	select {

@@ -23,7 +23,7 @@ type runState struct {
 	Running bool   `json:"running"`
 }
 
-type startCommand struct{ runCommand }
+type startCommand struct{ RunCommand }
 
 func (c *startCommand) Run(a *app, parsed *kong.Context) error {
 	c.Data = cmp.Or(c.Data, DefaultData())
@@ -75,7 +75,7 @@ func (c *startCommand) inBackground(a *app, asBefore bool) error {
 		return err
 	}
 	c.Setup = true
-	if err := c.checkFlags(); err != nil {
+	if err := c.CheckFlags(); err != nil {
 		return badUsage(err)
 	}
 	args, err := c.backgroundArgs(c.Account)

@@ -54,7 +54,7 @@ func TestLimitsBeforeTheFirstStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	here := machine.Here()
-	r, err := (&runCommand{Data: f.Data, Allow: []string{"a"}}).ownRules(here)
+	r, err := (&RunCommand{Data: f.Data, Allow: []string{"a"}}).ownRules(here)
 	if err != nil || r.Region != "DE" || r.When.Battery != plan.Usual(here).When.Battery || !r.Allows("a") {
 		t.Errorf("the first start has %+v, %v", r, err)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/sheafgrid/sheaf/addons/batch"
 	"github.com/sheafgrid/sheaf/addons/boinc/boincapp"
 	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/addons/commons"
@@ -45,7 +46,7 @@ type commands struct {
 	JSON bool `help:"Print machine-readable JSON." name:"json"`
 
 	Coordinator operator.CoordinatorCommand `cmd:"" help:"Run a node of a cluster."`
-	Client      desktop.Command             `cmd:"" help:"Let this machine compute for science."`
+	Client      clientCommand               `cmd:"" help:"Let this machine compute for science."`
 	Project     projects.Command            `cmd:"" help:"Create projects."`
 	App         appCommand                  `cmd:"" help:"Check whether volunteers can run your program, and publish it."`
 	CC          porting.CCCommand           `cmd:"" passthrough:"" help:"Compile C for volunteers' machines."`
@@ -69,6 +70,9 @@ type commands struct {
 	Manual      manualCommand               `cmd:"" help:"Write the reference for commands and settings, as man pages or Markdown."`
 	Help        helpCommand                 `cmd:"" help:"Explain a command, or list all of them."`
 }
+
+// clientCommand is "sheaf client", with batch mode.
+type clientCommand = desktop.Command[batch.Command]
 
 const description = `Volunteers' computers work for science, and every result is checked.
 
@@ -135,6 +139,7 @@ func newParser(grammar any, stdout, stderr io.Writer, exit func(code int), overr
 	parser, err := kong.New(grammar, append([]kong.Option{
 		kong.Name("sheaf"), kong.Description(description), kong.Writers(stdout, stderr),
 		kong.Exit(exit), kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
+		kong.BindTo(clientLab{}, (*desktop.Lab)(nil)),
 		kong.NamedMapper("bytes", kong.MapperFunc(readBytes)), kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(readTime)),
 		kong.TypeMapper(reflect.TypeFor[task.Key](), kong.MapperFunc(readKey)),
 		kong.Vars{"dataHome": userdir.Data(), "clientHere": desktop.DefaultData(), "accountFile": userdir.AccountFile(), "engines": porting.EngineNames(), "kernels": strings.Join(bench.SandboxParts(), ", ")},

@@ -1,9 +1,9 @@
-package desktop
+package batch
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"os/signal"
 	"path/filepath"
@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/batch"
+	"github.com/sheafgrid/sheaf/addons/desktop"
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
@@ -25,9 +25,9 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 
-// foregroundCommand is "sheaf client run". Unlike a background client, it can run in batch mode.
-type foregroundCommand struct {
-	runCommand
+// Command is "sheaf client run" with the flags of batch mode added.
+type Command struct {
+	desktop.RunCommand
 	batchFlags `group:"Batch mode:"`
 }
 
@@ -44,63 +44,50 @@ type batchFlags struct {
 // batchSettings are the settings that apply in an allocation and have no flag of their own.
 var batchSettings = []string{"cache", "region", "disk_mib", "cpu_percent"}
 
-// Run runs the client in this process.
-func (c *foregroundCommand) Run(a *app) error {
+// Run runs a batch client if --batch is given, and an ordinary client otherwise.
+func (c *Command) Run(a *terminal.Terminal, lab desktop.Lab) error {
 	switch {
 	case c.Batch:
 		return c.runBatch(a)
 	case !reflect.ValueOf(c.batchFlags).IsZero():
 		return terminal.Usagef("--until, --idle-exit and the other flags of batch mode need --batch; to configure an ordinary client, use: sheaf client set")
 	}
-	return c.runCommand.Run(a)
+	return c.RunCommand.Run(a, lab)
 }
 
-func (c *foregroundCommand) runBatch(a *app) error {
-	ctx, stop := signal.NotifyContext(a.Context, batch.StopSignals...)
+func (c *Command) runBatch(a *terminal.Terminal) error {
+	ctx, stop := signal.NotifyContext(a.Context, stopSignals...)
 	defer stop()
 	terminal.OutliveReaders()
 	a.IgnoreWriteErrors()
 	a.Rewrite = nil // --data is not a client's directory here
 	cfg, err := c.batchConfig()
 	if err != nil {
-		return badUsage(err)
+		return terminal.WithExit(err, terminal.ExitUsage)
 	}
-	summary, err := logBatch(ctx, a, cfg, c.Verbose)
+	var summary *Summary
+	desktop.LogEvents(a, c.Verbose, func(log *slog.Logger, observe func(client.Event)) {
+		cfg.Client.Logger, cfg.Client.Observe = log, observe
+		cfg.Say = func(text string) { observe(client.Event{Kind: client.EventMachine, Text: text}) }
+		summary, err = Run(ctx, cfg)
+	})
 	if errors.Is(err, client.ErrBadConfig) {
-		return badUsage(err)
+		return terminal.WithExit(err, terminal.ExitUsage)
 	}
 	if summary != nil {
 		a.Print(struct {
 			Event string `json:"event"`
-			*batch.Summary
+			*Summary
 		}{"summary", summary})
 		a.Say("%s", strings.Join(summary.Lines(), "\n"))
 	}
 	return err
 }
 
-// logBatch runs a batch client and prints a plain line for each event, even on a terminal.
-func logBatch(ctx context.Context, a *app, cfg batch.Config, verbose bool) (*batch.Summary, error) {
-	screen := newScreen(a)
-	screen.width, screen.noNative = 0, true // the advice on native programs names commands that need a control socket
-	cfg.Client.Logger, cfg.Client.Observe = screen.logger(verbose), screen.event
-	cfg.Say = func(text string) { screen.event(client.Event{Kind: client.EventMachine, Text: text}) }
-	var summary *batch.Summary
-	var err error
-	go func() {
-		defer close(screen.events)
-		summary, err = batch.Run(ctx, cfg)
-	}()
-	for e := range screen.events {
-		screen.show(e)
-	}
-	return summary, err
-}
-
 // batchConfig checks the flags, so that a mistake ends the allocation at once.
-func (c *foregroundCommand) batchConfig() (cfg batch.Config, err error) {
+func (c *Command) batchConfig() (cfg Config, err error) {
 	switch {
-	case c.Setup || c.RefereeFor != "" || c.GPU || c.machineFlags != machineFlags{} || c.Lie != 0:
+	case c.Setup || c.RefereeFor != "" || c.GPU || c.Machine != "" || c.Day != 0 || c.Lie != 0:
 		return cfg, errors.New("--batch cannot be combined with --setup, --referee-for, --gpu or --machine")
 	case len(c.Join) == 0:
 		return cfg, errors.New("a batch client remembers nothing between runs; specify the cluster with --join URL")
@@ -111,7 +98,7 @@ func (c *foregroundCommand) batchConfig() (cfg batch.Config, err error) {
 	if err != nil {
 		return cfg, err
 	}
-	if err := c.checkFlags(); err != nil {
+	if err := c.CheckFlags(); err != nil {
 		return cfg, err
 	}
 	link, err := manage.Connect(remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP}) // only checks the addresses
@@ -120,12 +107,12 @@ func (c *foregroundCommand) batchConfig() (cfg batch.Config, err error) {
 	}
 	link.Close()
 
-	cfg = batch.Config{Parent: c.Data, IdleExit: 20 * time.Minute, CacheDir: c.SharedCache, CacheSize: 10 << 30}
+	cfg = Config{Parent: c.Data, IdleExit: 20 * time.Minute, CacheDir: c.SharedCache, CacheSize: 10 << 30}
 	if c.Rules != "" {
 		cfg.RulesDir = filepath.Dir(c.Rules)
 	}
 	if c.Until != nil {
-		cfg.Until, err = batch.ParseUntil(*c.Until, time.Now())
+		cfg.Until, err = parseUntil(*c.Until, time.Now())
 		if err != nil {
 			return cfg, fmt.Errorf("--until %.40q: %w", *c.Until, err)
 		}
@@ -142,18 +129,15 @@ func (c *foregroundCommand) batchConfig() (cfg batch.Config, err error) {
 	case c.SharedCache == "" && userdir.Cache() != "":
 		cfg.CacheDir = filepath.Join(userdir.Cache(), "batch")
 	}
-	cfg.Client = client.Config{
-		URLs: c.Join, PlainHTTP: c.PlainHTTP, AccountKey: c.Account, AccountName: c.Name, HostName: c.Name,
-		Version: cli.Version, Random: remote.NewRandom(), Trail: c.Trail,
-	}
-	cfg.Client.Rules, err = c.batchRules(atPartners)
+	own, err := c.batchRules(atPartners)
+	cfg.Client = c.ClientConfig(own)
 	return cfg, err
 }
 
 // takePartnerProjects removes each PROJECT@ADDRESS from --allow, and returns them as choices about partners.
-func (c *foregroundCommand) takePartnerProjects() ([]plan.PartnerChoice, error) {
+func (c *Command) takePartnerProjects() ([]plan.PartnerChoice, error) {
 	var home []string
-	r := unconditional
+	var r plan.Rules
 	for _, name := range c.Allow {
 		project, address, found := strings.Cut(name, "@")
 		switch {
@@ -170,7 +154,7 @@ func (c *foregroundCommand) takePartnerProjects() ([]plan.PartnerChoice, error) 
 }
 
 // batchRules combines --rules with the other flags. The file's limits and conditions describe another machine.
-func (c *foregroundCommand) batchRules(atPartners []plan.PartnerChoice) (r plan.Rules, err error) {
+func (c *Command) batchRules(atPartners []plan.PartnerChoice) (r plan.Rules, err error) {
 	if c.Rules != "" {
 		r, err = rules.Load(c.Rules, machine.ForTasks(0))
 		if err != nil {
@@ -179,7 +163,7 @@ func (c *foregroundCommand) batchRules(atPartners []plan.PartnerChoice) (r plan.
 		r.Cores, r.Memory, r.Share, r.Disk, r.When = 0, 0, 0, 0, plan.Conditions{}
 		r.Paused, r.Finishing, r.Left = false, false, false
 	}
-	c.applyFlags(&r)
+	c.ApplyFlags(&r)
 	for _, setting := range c.Set {
 		name, value, found := strings.Cut(setting, "=")
 		if !found || !slices.Contains(batchSettings, name) {
