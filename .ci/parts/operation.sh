@@ -36,10 +36,10 @@ backups() {
 }
 
 publishing=(backup bound check compare dispute older_copy proof rounds segment)
-check long stories "$OPERATOR $AGENT $(script_files "${publishing[@]}")" test:cmd/sheaf/internal/jobs
+check long stories "$OPERATOR $AGENT $(script_files "${publishing[@]}") $JOBS" test:addons/tables
 stories() {
   step "long stories of jobs"
-  tests ./cmd/sheaf/internal/jobs -run TestTablesHaveErrataApplied -args -long
+  tests ./addons/tables -run TestTablesHaveErrataApplied -args -long
   tests ./cmd/sheaf -run "$(scripts "${publishing[@]}")" -args -long
 }
 

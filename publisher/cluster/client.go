@@ -1,5 +1,5 @@
 // Package cluster runs jobs on a Sheaf cluster. Its Client implements publisher.Backend, and adds what only a cluster
-// has: job names, sweeps that grow, and retention.
+// has: job names, the causes of failures, and retention.
 //
 // A Client retries at other coordinators when a coordinator fails, and checks every output against its digest.
 // Watch, Table and Fetch also certify the account's own jobs, by recomputing a sample of their tasks on this machine. That

@@ -124,16 +124,16 @@ func (c *Client) certifySweep(ctx context.Context, id task.JobID) (referee.Repor
 // confirm checks that the table shows the results that were sampled.
 func (t JobTable) confirm(report referee.Report) (err error) {
 	certified := report.Certified()
-	for _, j := range t.read {
-		if certified && !slices.ContainsFunc(report, func(f referee.Finding) bool { return f.Job == j.view.Job }) {
-			return fmt.Errorf("%w: job %s has joined the sweep since it was sampled; try again", publisher.ErrAnswer, j.view.Job)
+	for _, j := range t.Jobs {
+		if certified && !slices.ContainsFunc(report, func(f referee.Finding) bool { return f.Job == j.View.Job }) {
+			return fmt.Errorf("%w: job %s has joined the sweep since it was sampled; try again", publisher.ErrAnswer, j.View.Job)
 		}
-		err = cmp.Or(err, report.Confirm(j.view.Job, func(f referee.Finding) bool {
+		err = cmp.Or(err, report.Confirm(j.View.Job, func(f referee.Finding) bool {
 			var tree task.Tree
 			for _, r := range j.held {
 				tree.Add(task.Leaf(tree.Size(), r.Exit, r.Output))
 			}
-			return tree.Root() == f.Root && reflect.DeepEqual(j.spec, f.Spec)
+			return tree.Root() == f.Root && reflect.DeepEqual(j.Spec, f.Spec)
 		}))
 	}
 	return err

@@ -23,18 +23,19 @@ type sweep struct {
 	table.Sweep
 	client *Client
 	named  task.JobID  // any job of the sweep
-	jobs   []*sweepJob // oldest first
+	jobs   []*SweepJob // oldest first
 
 	forgotten []task.JobID // the jobs whose results were deleted before they could be read
 
-	options   TableOptions
-	exitsOnly bool // the tasks' outputs are not read
+	options TableOptions
 }
 
-type sweepJob struct {
-	view    protocol.JobView
-	spec    *task.JobSpec
-	rows    []table.Row
+// SweepJob is one of the jobs of a sweep.
+type SweepJob struct {
+	View protocol.JobView
+	Spec *task.JobSpec
+	Rows []table.Row // including those that a later job has replaced
+
 	held    []heldResult           // for each task
 	settled uint64                 // all tasks before this index are final
 	tags    map[uint64]task.Digest // identify the pages of results that were read, by their first task
@@ -56,11 +57,11 @@ const (
 // current returns the latest running job, or the latest job if all have ended.
 func (sw *sweep) current() protocol.JobView {
 	for _, j := range slices.Backward(sw.jobs) {
-		if publisher.Running.Is(j.view.State) {
-			return j.view
+		if publisher.Running.Is(j.View.State) {
+			return j.View
 		}
 	}
-	return sw.jobs[len(sw.jobs)-1].view
+	return sw.jobs[len(sw.jobs)-1].View
 }
 
 // update reads what has changed. Jobs are read before their results, so that a finished job has all its rows.
@@ -86,13 +87,13 @@ func (sw *sweep) updateJobs(ctx context.Context) error {
 		return err
 	}
 	sw.forgotten = nil
-	known := map[task.JobID]*sweepJob{}
+	known := map[task.JobID]*SweepJob{}
 	for _, j := range sw.jobs {
-		known[j.view.Job] = j
+		known[j.View.Job] = j
 	}
 	for _, v := range views {
 		if j := known[v.Job]; j != nil {
-			j.view = v
+			j.View = v
 			continue
 		}
 		if v.Forgotten() {
@@ -108,7 +109,7 @@ func (sw *sweep) updateJobs(ctx context.Context) error {
 			return err
 		}
 		sw.Add(rows)
-		sw.jobs = append(sw.jobs, &sweepJob{view: v, spec: spec, rows: rows, held: make([]heldResult, spec.Count(0)), tags: map[uint64]task.Digest{}})
+		sw.jobs = append(sw.jobs, &SweepJob{View: v, Spec: spec, Rows: rows, held: make([]heldResult, spec.Count(0)), tags: map[uint64]task.Digest{}})
 	}
 	return nil
 }
@@ -182,9 +183,9 @@ var errOtherBytes = publisher.CodeCheckFailed.Errorf("the data sent by the clust
 
 // updateErrata replaces final results that turned out to be wrong. A new correction may appear anywhere in the
 // list.
-func (sw *sweep) updateErrata(ctx context.Context, j *sweepJob) error {
-	for from := uint64(0); j.errata != j.view.Errata; {
-		page, err := sw.client.Source().Errata(ctx, j.view.Job, from, protocol.MaxPage)
+func (sw *sweep) updateErrata(ctx context.Context, j *SweepJob) error {
+	for from := uint64(0); j.errata != j.View.Errata; {
+		page, err := sw.client.Source().Errata(ctx, j.View.Job, from, protocol.MaxPage)
 		if err != nil {
 			return err
 		}
@@ -199,21 +200,21 @@ func (sw *sweep) updateErrata(ctx context.Context, j *sweepJob) error {
 			if len(right.Results) != 1 || right.Results[0].Output != e.Now.Output || right.Results[0].Exit != e.Now.Exit {
 				return fmt.Errorf("the result of task %d was wrong, but the cluster did not send the corrected result; try again", e.Index)
 			}
-			if err := sw.read(ctx, table.OfTask(j.rows, e.Index), e.By.Job, right.Results[0]); err != nil {
+			if err := sw.read(ctx, table.OfTask(j.Rows, e.Index), e.By.Job, right.Results[0]); err != nil {
 				return err
 			}
 			j.held[e.Index] = heldResult{e.Now, true}
-			sw.tell(table.OfTask(j.rows, e.Index))
+			sw.tell(table.OfTask(j.Rows, e.Index))
 		}
 		if page.Done || page.Next <= from {
-			j.errata = j.view.Errata
+			j.errata = j.View.Errata
 		}
 		from = page.Next
 	}
 	return nil
 }
 
-func (sw *sweep) updateResults(ctx context.Context, j *sweepJob) error {
+func (sw *sweep) updateResults(ctx context.Context, j *SweepJob) error {
 	all := uint64(len(j.held))
 	for j.settled < all && j.held[j.settled].final {
 		j.settled++
@@ -222,13 +223,13 @@ func (sw *sweep) updateResults(ctx context.Context, j *sweepJob) error {
 		if sw.options.Progress != nil {
 			sw.options.Progress(from, all)
 		}
-		query := protocol.ResultsQuery{From: from, Limit: tablePage, Inline: !sw.exitsOnly, Known: j.tags[from]}
-		page, err := sw.client.results(ctx, j.view.Job, 0, query)
+		query := protocol.ResultsQuery{From: from, Limit: tablePage, Inline: !sw.options.exitsOnly, Known: j.tags[from]}
+		page, err := sw.client.results(ctx, j.View.Job, 0, query)
 		if err != nil {
 			return err
 		}
 		if page.Next <= from || page.Next > all {
-			return fmt.Errorf("job %s has %d tasks, but the cluster sent results %d to %d", j.view.Job, all, from, page.Next)
+			return fmt.Errorf("job %s has %d tasks, but the cluster sent results %d to %d", j.View.Job, all, from, page.Next)
 		}
 		if !page.Unchanged {
 			if err := sw.take(ctx, j, from, page); err != nil {
@@ -241,7 +242,7 @@ func (sw *sweep) updateResults(ctx context.Context, j *sweepJob) error {
 }
 
 // take updates rows from a page. A result that is not final may be withdrawn, even while it is being read.
-func (sw *sweep) take(ctx context.Context, j *sweepJob, from uint64, page protocol.ResultPage) error {
+func (sw *sweep) take(ctx context.Context, j *SweepJob, from uint64, page protocol.ResultPage) error {
 	results := map[uint64]protocol.ResultView{}
 	for _, r := range page.Results {
 		results[r.Index] = r
@@ -253,7 +254,7 @@ func (sw *sweep) take(ctx context.Context, j *sweepJob, from uint64, page protoc
 	for i := from; i < page.Next; i++ {
 		r, decided := results[i]
 		now := heldResult{protocol.Outcome{Exit: r.Exit, Output: r.Output}, decided && !r.Provisional}
-		switch rows, held := table.OfTask(j.rows, i), &j.held[i]; {
+		switch rows, held := table.OfTask(j.Rows, i), &j.held[i]; {
 		case held.final || *held == now:
 		case !decided:
 			*held = now
@@ -269,8 +270,8 @@ func (sw *sweep) take(ctx context.Context, j *sweepJob, from uint64, page protoc
 			}
 		default:
 			g.Go(func() error {
-				err := sw.read(ctx, rows, j.view.Job, r)
-				if r.Provisional && publisher.Running.Is(j.view.State) && (errors.Is(err, errOtherBytes) || protocol.HasCode(err, protocol.CodeNotFound)) {
+				err := sw.read(ctx, rows, j.View.Job, r)
+				if r.Provisional && publisher.Running.Is(j.View.State) && (errors.Is(err, errOtherBytes) || protocol.HasCode(err, protocol.CodeNotFound)) {
 					outdated.Store(true)
 					return nil
 				}
@@ -283,8 +284,8 @@ func (sw *sweep) take(ctx context.Context, j *sweepJob, from uint64, page protoc
 		return err
 	}
 	for k, was := range before {
-		if i := from + uint64(k); j.held[i].Outcome != was.Outcome || sw.options.Releases && j.held[i] != was && (was.Exit == 0 || j.spec.Packed()) {
-			sw.tell(table.OfTask(j.rows, i))
+		if i := from + uint64(k); j.held[i].Outcome != was.Outcome || sw.options.Releases && j.held[i] != was && (was.Exit == 0 || j.Spec.Packed()) {
+			sw.tell(table.OfTask(j.Rows, i))
 		}
 	}
 	j.tags[from] = page.Tag
@@ -308,7 +309,7 @@ func (sw *sweep) read(ctx context.Context, rows []table.Row, job task.JobID, r p
 	if r.Exit != task.ExitFailed && r.Files.Digest() != r.Output {
 		return fmt.Errorf("outputs of task %d: %w", rows[0].Task, errOtherBytes)
 	}
-	if sw.exitsOnly && !rows[0].Spec.Packed() {
+	if sw.options.exitsOnly && !rows[0].Spec.Packed() {
 		r.Files = nil
 	}
 	err := sw.options.Reader.ReadTask(rows, table.Result{Exit: r.Exit, Why: r.Why, Provisional: r.Provisional}, r.Files, func(k int) (_ io.Reader, err error) {

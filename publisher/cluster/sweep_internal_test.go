@@ -36,16 +36,16 @@ func TestLongSweepIsListedCompletelyOrRefused(t *testing.T) {
 
 func TestACertifiedTableHasNoUnsampledJob(t *testing.T) {
 	report := referee.Report{{Job: task.JobID{1}, SampleView: protocol.SampleView{State: protocol.SampleCertified}}}
-	retry := &sweepJob{view: protocol.JobView{Job: task.JobID{2}}}
-	first := &sweepJob{view: protocol.JobView{Job: task.JobID{1}}}
+	retry := &SweepJob{View: protocol.JobView{Job: task.JobID{2}}}
+	first := &SweepJob{View: protocol.JobView{Job: task.JobID{1}}}
 	report[0].Root = new(task.Tree).Root()
-	if err := (JobTable{read: []*sweepJob{first}}).confirm(report); err != nil {
+	if err := (JobTable{Jobs: []*SweepJob{first}}).confirm(report); err != nil {
 		t.Errorf("the sampled job: %v", err)
 	}
-	if err := (JobTable{read: []*sweepJob{retry}}).confirm(report); !errors.Is(err, publisher.ErrAnswer) {
+	if err := (JobTable{Jobs: []*SweepJob{retry}}).confirm(report); !errors.Is(err, publisher.ErrAnswer) {
 		t.Errorf("another job in its place: %v", err)
 	}
-	if err := (JobTable{read: []*sweepJob{first, retry}}).confirm(report); !errors.Is(err, publisher.ErrAnswer) {
+	if err := (JobTable{Jobs: []*SweepJob{first, retry}}).confirm(report); !errors.Is(err, publisher.ErrAnswer) {
 		t.Errorf("got %v, want ErrAnswer", err)
 	}
 }

@@ -21,16 +21,16 @@ type TableOptions struct {
 	Progress func(done, all uint64)           // is called before each page of results
 	Note     func(format string, args ...any) // receives remarks for the user, such as why the job is waiting
 	Status   func(protocol.JobView)           // is called with each view of the job that is read
+
+	exitsOnly bool // the tasks' outputs are not read
 }
 
 // JobTable is a table together with the job that it belongs to.
 type JobTable struct {
 	Table  table.Table
 	Job    protocol.JobView // the sweep's current job, or a chain that has rounds or has not started a job
-	Jobs   int              // in the sweep
+	Jobs   []*SweepJob      // oldest first, without those that were forgotten
 	Rounds bool             // the rows are rounds, not tasks
-
-	read []*sweepJob
 }
 
 // Table returns a job's results so far; see publisher.Backend. It includes the jobs that extend or retry the job, and
@@ -107,6 +107,11 @@ func (c *Client) readTable(ctx context.Context, id task.JobID, o TableOptions) (
 	return t, err
 }
 
+// ReadExits reads how the tasks of a job's sweep have ended. It skips their outputs, and draws no sample.
+func (c *Client) ReadExits(ctx context.Context, id task.JobID) (JobTable, error) {
+	return c.readSweep(ctx, id, TableOptions{exitsOnly: true, Status: func(protocol.JobView) {}})
+}
+
 func (c *Client) readSweep(ctx context.Context, id task.JobID, o TableOptions) (JobTable, error) {
 	sw, reason := &sweep{client: c, named: id, options: o}, ""
 	err := poll(ctx, func() (bool, error) {
@@ -128,9 +133,9 @@ func (c *Client) readSweep(ctx context.Context, id task.JobID, o TableOptions) (
 	t := sw.Table()
 	t.Forgotten = sw.forgotten
 	for _, j := range sw.jobs {
-		t.Caveat = cmp.Or(t.Caveat, cpuCaveat(j.view))
+		t.Caveat = cmp.Or(t.Caveat, cpuCaveat(j.View))
 	}
-	return JobTable{t, sw.current(), len(sw.jobs), false, sw.jobs}, nil
+	return JobTable{t, sw.current(), sw.jobs, false}, nil
 }
 
 // cpuCaveat returns the warning for a job whose results differed between CPU classes, or "".

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
@@ -33,7 +34,7 @@ func showTaskErrors(a *app, j protocol.JobView, kinds []cluster.Failure, servers
 		}
 		a.Say("  %-12s %s; first task %d%s", terminal.Plural(e.Tasks, "task")+":", e.Ended, e.First, where)
 		if len(e.Parameters) > 0 {
-			a.Say("               parameters:%s", pairsText(e.Parameters))
+			a.Say("               parameters:%s", tables.PairsText(e.Parameters))
 		}
 		if e.Stderr != "" {
 			showStderr(a, e, whole)

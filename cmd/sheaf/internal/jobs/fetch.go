@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -24,8 +25,7 @@ type fetchCommand struct {
 	OnlyReduced bool   `help:"If the job has a reduction, fetch only its output."`
 	OnlyLast    bool   `help:"If it is a chain, fetch only its last job."`
 	gatherFlag
-	sampleFlag
-	cli.ServerFlags
+	cli.ResultFlags
 }
 
 func (c *fetchCommand) Run(a *app) error {
@@ -47,15 +47,14 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	if err != nil {
 		return err
 	}
-	c.use(s)
-	s.SampleProgress = sampleProgress(a)
+	s.SampleProgress = cli.SampleProgress(a)
 	j, err := s.KeptJob(a.Context, id)
 	if err == nil && j.Chain != nil && c.OnlyLast {
 		j, err = lastJob(a, s, j)
 	}
 	var sweep table.Table
 	if err == nil && c.Gather != "" {
-		sweep, err = s.SweepToGather(a.Context, j)
+		sweep, err = tables.SweepToGather(a.Context, s, j)
 	}
 	if err == nil && (sweep.Rows == nil || c.Out != "") {
 		err = s.WarnOfOtherJobs(a.Context, j, a.Warn)
@@ -99,7 +98,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 			showUnfinished(a, f)
 		}
 		if sweep.Rows == nil { // otherwise a retry may have replaced the failures
-			shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, showText(j.Job, s.Servers()))
+			shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, cli.ShowText(j.Job, s.Servers()))
 		}
 		return g.show(a.Say)
 	}
@@ -109,7 +108,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 		what, dir, details = terminal.Plural(f.Jobs, "job")+" with "+terminal.Plural(f.Files, "output"), filepath.Join(c.Out, "steps"), showFetchedChain
 	}
 	a.Say("Fetched %s (%s) into %s.", what, quantity.BytesText(f.Bytes), dir)
-	shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, showText(j.Job, s.Servers()))
+	shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, cli.ShowText(j.Job, s.Servers()))
 	details(a, j, f)
 	a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
 	return g.show(a.Say)
@@ -262,11 +261,6 @@ func (f shortfall) tell(a *app, command string) {
 		a.Say("The reduction did not fully succeed: %s exited with an error or failed.", terminal.Plural(f.Unreduced, "task"))
 	}
 	a.Say("See why with:  %s", command)
-}
-
-// showText returns the command that shows a job on a cluster. servers is the value of --server.
-func showText(job task.JobID, servers string) string {
-	return fmt.Sprintf("sheaf job show %s --server %s", job, servers)
 }
 
 // outputsText formats a number of outputs. It mentions the reduction's separately, since there would otherwise be more

@@ -2,8 +2,6 @@ package jobs
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,9 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // jobFlags describe a job: by its file, or by a program and its parameters.
@@ -27,8 +23,8 @@ type jobFlags struct {
 	Stdin string      `help:"For a program: a file that it reads as standard input." placeholder:"FILE"`
 	cli.SetupFlags
 	cli.ScriptFlags
-	limitFlags
-	yesFlag
+	cli.LimitFlags
+	cli.YesFlag
 
 	TrustedSites bool `help:"Let different machines of a site that the operator trusts confirm each other's results."`
 
@@ -54,7 +50,7 @@ func (f *jobFlags) load(a *app) (chain *publisher.ChainFile, err error) {
 		return nil, err
 	}
 	for _, file := range chain.Steps {
-		err = cmp.Or(err, f.change(&file.Limits), f.change(&file.ChosenLimits))
+		err = cmp.Or(err, f.ChangeLimits(&file.Limits), f.ChangeLimits(&file.ChosenLimits))
 		if f.TrustedSites {
 			file.TrustSites()
 		}
@@ -76,50 +72,4 @@ func (f *jobFlags) program(a *app) (*publisher.JobFile, error) {
 		return nil, terminal.WithExit(err, terminal.ExitUsage)
 	}
 	return file, nil
-}
-
-// limitFlags override the limits of a job's tasks.
-type limitFlags struct {
-	Work   string `help:"Limit on a task's instructions, such as 50T." placeholder:"N"`
-	Memory string `help:"Limit on a task's memory, such as 1GiB." placeholder:"SIZE"`
-	Output string `help:"Limit on a task's outputs, such as 100MiB." placeholder:"SIZE"`
-	Wall   string `help:"Limit on a task's wall-clock time, such as 4h." placeholder:"TIME"`
-}
-
-func (f *limitFlags) change(l *task.Limits) error {
-	err := cmp.Or(
-		setLimit(&l.Work, "--work", f.Work, publisher.ParseWork),
-		setLimit(&l.Memory, "--memory", f.Memory, publisher.ParseMemory),
-		setLimit(&l.Output, "--output", f.Output, publisher.ParseBytes),
-		setLimit(&l.Wall, "--wall", f.Wall, publisher.ParseDuration),
-	)
-	if f.Wall != "" {
-		l.Deadline = max(l.Deadline, min(2*l.Wall, task.MaxDeadline))
-	}
-	return err
-}
-
-func setLimit[T any](limit *T, flag, text string, parse func(string) (T, error)) (err error) {
-	if text == "" {
-		return nil
-	}
-	if *limit, err = parse(text); err != nil {
-		return terminal.Usagef("%s %s: %v", flag, text, err)
-	}
-	return nil
-}
-
-type yesFlag struct {
-	Yes bool `short:"y" help:"Do not ask for confirmation when the job has a million tasks or more."`
-}
-
-// manyTasks is a number of tasks that suggests a typing error.
-const manyTasks = 1_000_000
-
-// confirm asks a user at a terminal whether a very large job is intended. Scripts are never asked.
-func (f yesFlag) confirm(a *app, tasks uint64) error {
-	if f.Yes || tasks < manyTasks || !a.CanAsk() {
-		return nil
-	}
-	return a.Ask(fmt.Sprintf("This job has %s tasks. Continue?", quantity.Grouped(tasks)), errors.New("nothing was started"))
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
@@ -129,19 +130,6 @@ func (r *localRun) chooseGather(plan *publisher.ChainPlan) (err error) {
 	return err
 }
 
-// gather runs once the table is printed, so that the JSON report can include the outcome.
-func (r *localRun) gather(work local.Work) {
-	switch work := work.(type) {
-	case *local.Job:
-		r.gathered.err = r.gatherJob(work)
-	case *local.Chain:
-		if work.Stop == nil {
-			r.gathered.err = r.gatherChain(work)
-		}
-	}
-	r.report.Gathered = r.gathered.done
-}
-
 func (r *localRun) gatherStep(file *publisher.JobFile, from string) error {
 	if warning := file.GatherWarning(r.a.Context); warning != "" {
 		r.a.Warn("%s", warning)
@@ -167,7 +155,7 @@ func (r *localRun) gatherJob(job *local.Job) error {
 
 func (r *localRun) gatherChain(c *local.Chain) (err error) {
 	for i, file := range r.steps {
-		if job := c.LastJob(c.Folder.Chain.Steps[i].Name); job != nil && file.Gather != "" {
+		if job := c.LastJob(c.Folder.Chain.Steps[i].Name); c.Stop == nil && job != nil && file.Gather != "" {
 			err = errors.Join(err, r.gatherStep(file, job.Dir))
 		}
 	}
@@ -194,22 +182,8 @@ func (c *fetchCommand) gatherFetched(a *app, g *gatherer, f *publisher.FetchedCh
 
 // gatherSweep gathers the rows of a sweep. One of its jobs has already been downloaded into dir.
 func (c *fetchCommand) gatherSweep(a *app, g *gatherer, s *cli.Session, sweep table.Table, fetched task.JobID, dir string) error {
-	for _, warning := range sweep.Warnings() {
-		a.Warn("%s", warning)
-	}
 	return inTemporary(func(temporary string) error {
-		var files publisher.Gathering
-		err := files.AddSweep(sweep.Rows, func(id task.JobID) (string, error) {
-			if id == fetched {
-				return dir, nil
-			}
-			other := filepath.Join(temporary, id.String())
-			j, err := s.KeptJob(a.Context, id)
-			if err == nil {
-				_, err = s.Download(a.Context, j, other, publisher.FetchOptions{}, nil)
-			}
-			return other, err
-		})
+		files, err := tables.FetchSweep(a, s, sweep, fetched, dir, temporary)
 		if err != nil {
 			return err
 		}

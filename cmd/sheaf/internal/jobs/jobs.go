@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/sheafgrid/sheaf/addons/commons"
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -23,7 +24,7 @@ type Command struct {
 	List   listCommand          `cmd:"" help:"List the cluster's jobs, newest first."`
 	Show   showCommand          `cmd:"" help:"Show the state of a job."`
 	Watch  watchCommand         `cmd:"" help:"Follow a job until it ends."`
-	Table  tableCommand         `cmd:"" help:"Show a job's parameters and results as a table, a CSV file or a plot."`
+	Table  tables.TableCommand  `cmd:"" help:"Show a job's parameters and results as a table, a CSV file or a plot."`
 	Fetch  fetchCommand         `cmd:"" help:"Download a job's results into a directory."`
 	Extend extendCommand        `cmd:"" help:"Add points to a sweep."`
 	Retry  retryCommand         `cmd:"" help:"Rerun only the failed tasks, with different limits or a new build."`

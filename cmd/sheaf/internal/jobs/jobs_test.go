@@ -54,7 +54,7 @@ func TestJobTexts(t *testing.T) {
 	}
 	told := func(f shortfall) string {
 		var b bytes.Buffer
-		f.tell(&app{Stdout: &b}, showText(task.JobID{}, "URL"))
+		f.tell(&app{Stdout: &b}, cli.ShowText(task.JobID{}, "URL"))
 		return b.String()
 	}
 	bad := func(j protocol.JobView) string { return j.ErrorsText(strconv.Itoa) }

@@ -7,20 +7,22 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/lab/imagetest"
+	"github.com/sheafgrid/sheaf/lab/sweeptest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // submitPinned submits one task of a pinned image, for two accounts to compute.
-func (c *sweepStory) submitPinned(t *testing.T) (*coordinatortest.Publisher, task.JobID) {
+func submitPinned(t *testing.T, c *sweeptest.Story) (*coordinatortest.Publisher, task.JobID) {
 	t.Helper()
 	layer := imagetest.Tar(imagetest.File("a", "b"))
 	m := imagetest.Manifest("amd64", layer)
 	m.Version, m.Pinned = 2, true
-	p, spec := c.NewPublisher(2, m.Encode()), c.spec("model", "1")
+	p, spec := c.NewPublisher(2, m.Encode()), c.Spec("model", "1")
 	spec.Program, spec.Meter, spec.Image, spec.Check.Replicate = task.Sum(m.Encode()), m.Meter(), m.Needs(), 2
 	if err := p.Upload(protocol.PathBlobs, layer); err != nil {
 		t.Fatal(err)
@@ -39,8 +41,8 @@ func watchAsPython(limit time.Duration) func(*app, *cli.Session, task.JobID) err
 
 func TestPythonLearnsWhyAJobStalls(t *testing.T) {
 	for consent, want := range map[bool]string{false: "--allow-native", true: "task 0 first differs in line 1 of stdout. Random numbers and clocks are fixed"} {
-		tellSweep(t, 1, func(t *testing.T, c *sweepStory) {
-			p, id := c.submitPinned(t)
+		sweeptest.Run(t, 1, func(t *testing.T, c *sweeptest.Story) {
+			p, id := submitPinned(t, c)
 			for i, output := range []string{"a", "b", "c"} {
 				h := c.NewHost(i+2, func(*task.Task) (task.Exit, map[string]string) {
 					return 0, map[string]string{task.OutputStdout: output}
@@ -52,17 +54,17 @@ func TestPythonLearnsWhyAJobStalls(t *testing.T) {
 				h.Contact(1)
 				h.Contact(0)
 			}
-			text := c.as(p.Key, func(a *app, s *cli.Session) error { return watchAsPython(100*time.Second)(a, s, id) })
+			text := c.As(p.Key, func(a *app, s *cli.Session) error { return watchAsPython(100*time.Second)(a, s, id) })
 			t.Log(text)
-			wantOnce(t, text, want)
+			sweeptest.WantOnce(t, text, want)
 		})
 	}
 }
 
 func TestPublisherLearnsWhichCPUsDiffer(t *testing.T) {
-	tellSweep(t, 1, func(t *testing.T, c *sweepStory) {
+	sweeptest.Run(t, 1, func(t *testing.T, c *sweeptest.Story) {
 		const intel, amd = "amd64-v4 GenuineIntel", "amd64-v3 AuthenticAMD"
-		p, id := c.submitPinned(t)
+		p, id := submitPinned(t, c)
 		hosts := 1
 		compute := func(cpus ...string) {
 			for _, cpu := range cpus {
@@ -76,9 +78,9 @@ func TestPublisherLearnsWhichCPUsDiffer(t *testing.T) {
 		}
 		says := func(command func(*app, *cli.Session, task.JobID) error, parts ...string) {
 			t.Helper()
-			text := c.as(p.Key, func(a *app, s *cli.Session) error { return command(a, s, id) })
+			text := c.As(p.Key, func(a *app, s *cli.Session) error { return command(a, s, id) })
 			t.Log(text)
-			wantOnce(t, strings.Join(strings.Fields(text), " "), parts...)
+			sweeptest.WantOnce(t, strings.Join(strings.Fields(text), " "), parts...)
 		}
 		compute(amd, intel, amd) // the first host is alone when it asks, so it gets no task
 		says(show, "The results came from "+amd+" and "+intel)
@@ -91,6 +93,6 @@ func TestPublisherLearnsWhichCPUsDiffer(t *testing.T) {
 		const summary = "task 0 gave one result on " + intel + " (accepted), and another on " + amd
 		says(show, summary, "0 of them rejected", "line 1 of stdout", "1 settled without a penalty")
 		says(watch, summary, "fast-math", "exit 0")
-		wantOnce(t, c.table(p.Key, id, tableFlags{}), "Results depend on the CPU")
+		sweeptest.WantOnce(t, c.Table(p.Key, id, tables.Flags{}), "Results depend on the CPU")
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/environments/lock"
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -29,13 +30,14 @@ type runCommand struct {
 	Out   string `help:"Keep all outputs in this directory, as sheaf job fetch does." placeholder:"DIR"`
 	Cores int    `help:"How many tasks run at a time. Default: one for each core." placeholder:"N"`
 	gatherFlag
-	tableFlags
+	tables.Flags
 }
 
 // localRun prints the progress and the outcome of a job or a chain that runs on this machine.
 type localRun struct {
 	*runCommand
-	*tablePrinter
+	*tables.Printer
+	a     *app
 	steps []*publisher.JobFile
 
 	runner sandbox.Runner
@@ -51,7 +53,7 @@ type localRun struct {
 
 func (c *runCommand) Run(a *app) error {
 	c.Cores = cmp.Or(c.Cores, runtime.GOMAXPROCS(0))
-	p, err := c.printer(a)
+	p, err := c.Printer(a)
 	if err := cmp.Or(err, terminal.InRange("--cores", int64(c.Cores), 1, 4096, "")); err != nil {
 		return err
 	}
@@ -64,12 +66,12 @@ func (c *runCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if err := p.protectInputs(func(path string) bool {
+	if err := p.ProtectInputs(func(path string) bool {
 		return file.Reads(plan, path) || c.Out != "" && publisher.IsResultFile(c.Out, path)
 	}); err != nil {
 		return err
 	}
-	r := &localRun{runCommand: c, tablePrinter: p, steps: file.Steps}
+	r := &localRun{runCommand: c, Printer: p, a: a, steps: file.Steps}
 	if err := r.chooseGather(plan); err != nil {
 		return err
 	}
@@ -77,7 +79,7 @@ func (c *runCommand) Run(a *app) error {
 		return err
 	}
 	if plan.Job() == nil { // Open changes a chain's directory, so ask first
-		if err := c.confirm(a, plan.MaxTasks()); err != nil {
+		if err := c.ConfirmSize(a, plan.MaxTasks()); err != nil {
 			return err
 		}
 	}
@@ -88,12 +90,11 @@ func (c *runCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	p.beforeReport = func() { r.gather(work) }
 	switch work := work.(type) {
 	case *local.Job:
 		err = r.job(work)
 		if err == nil {
-			err = r.gathered.show(r.say)
+			err = r.gathered.show(r.Say)
 		}
 	case *local.Chain:
 		err = r.chain(work)
@@ -114,7 +115,7 @@ const reportEvery = 30 * time.Second
 
 // compute runs a job or a chain, and shows its progress.
 func (r *localRun) compute(work local.Work, what string, cores int) error {
-	r.say("Running %s on %s of this machine.", what, terminal.Plural(cores, "core"))
+	r.Say("Running %s on %s of this machine.", what, terminal.Plural(cores, "core"))
 	draw, erase := r.a.Progress()
 	defer erase()
 	_, people := r.a.Width()
@@ -132,14 +133,14 @@ func (r *localRun) compute(work local.Work, what string, cores int) error {
 				draw(p.Done, p.Total)
 			case since >= reportEvery:
 				drawn = time.Now()
-				r.say("%s%d of %d tasks are done.", prefix, p.Done, p.Total)
+				r.Say("%s%d of %d tasks are done.", prefix, p.Done, p.Total)
 			}
 			if err := r.warnings.Add(p); err != nil || inChain || p.Level > 0 {
 				return err
 			}
 			rows, err := p.ReadRows(r.tasks, r.Reader)
 			if err == nil && !rows[0].Lost { // lost calls are repeated
-				r.rows(table.Table{Rows: rows})
+				r.Rows(table.Table{Rows: rows})
 			}
 			return err
 		},
@@ -157,8 +158,8 @@ func (r *localRun) job(job *local.Job) (err error) {
 	if r.Out != "" {
 		saved := filepath.Join(r.Out, lock.FileName)
 		if t, m, err := publisher.ReadTable(r.Out, r.Reader); err == nil && m.Job == job.ID && m.Complete() && t.Lost() == nil {
-			r.say("%s already contains all results of this job.", r.Out)
-			r.rows(t)
+			r.Say("%s already contains all results of this job.", r.Out)
+			r.Rows(t)
 			r.failed = t.Count(table.Failed) > 0
 			return r.finishRun(t, job, m.ResultRoot, m.ReduceRoot)
 		} else if err == nil && m.Spec.Program != job.Spec.Program && fsutil.Exists(saved) {
@@ -167,7 +168,7 @@ func (r *localRun) job(job *local.Job) (err error) {
 			return fmt.Errorf("%s contains the results of another job, or of an earlier version of this job; delete it, or choose another directory with --out", r.Out)
 		}
 	}
-	if err := r.confirm(r.a, uint64(tasks)); err != nil {
+	if err := r.ConfirmSize(r.a, uint64(tasks)); err != nil {
 		return err
 	}
 	if err := r.save(ctx, job); err != nil {
@@ -180,7 +181,7 @@ func (r *localRun) job(job *local.Job) (err error) {
 	status := job.Status()
 	if err != nil {
 		if status.Done > 0 {
-			r.say("%d of %s are done. Run the same command again to resume.", status.Done, terminal.Plural(tasks, "task"))
+			r.Say("%d of %s are done. Run the same command again to resume.", status.Done, terminal.Plural(tasks, "task"))
 			err = errors.Join(err, r.save(context.WithoutCancel(ctx), job))
 		}
 		return err
@@ -205,20 +206,29 @@ func (c *runCommand) save(ctx context.Context, job *local.Job) error {
 }
 
 // finishRun prints the table with the job's roots. reduced is zero without a reduction.
-func (p *tablePrinter) finishRun(t table.Table, job *local.Job, root, reduced task.Digest) error {
-	p.report = tableReport{Job: job.ID, ResultRoot: root, ReduceRoot: reduced, Reused: &job.Reused, Runtime: publisher.RuntimeOf(&job.Spec)}
-	err := p.finish(t, job.Spec.Name, string(publisher.Done))
-	p.say("Result root:  %s", root)
+func (r *localRun) finishRun(t table.Table, job *local.Job, root, reduced task.Digest) error {
+	r.Report = tables.Report{Job: job.ID, ResultRoot: root, ReduceRoot: reduced, Reused: &job.Reused, Runtime: publisher.RuntimeOf(&job.Spec)}
+	err := r.Finish(t, job.Spec.Name, string(publisher.Done))
+	if err == nil {
+		r.printReport(r.gatherJob(job))
+	}
+	r.Say("Result root:  %s", root)
 	if !reduced.IsZero() {
-		p.say("Reduce root:  %s", reduced)
+		r.Say("Reduce root:  %s", reduced)
 	}
 	return err
+}
+
+// printReport prints the JSON report once the files have been gathered. It keeps gatherErr for the end of the command.
+func (r *localRun) printReport(gatherErr error) {
+	r.gathered.err, r.Report.Gathered = gatherErr, r.gathered.done
+	r.a.Print(&r.Report)
 }
 
 // tell prints the first failure and the reduction's output.
 func (r *localRun) tell(job *local.Job) {
 	if job.Reused > 0 {
-		r.say("%s came from an earlier run.", terminal.Plural(job.Reused, "result"))
+		r.Say("%s came from an earlier run.", terminal.Plural(job.Reused, "result"))
 	}
 	for level, results := range job.Results {
 		for i, result := range results {
@@ -233,7 +243,7 @@ func (r *localRun) tell(job *local.Job) {
 			}
 			r.failed = true
 			row.Stderr = cmp.Or(row.Stderr, result.Diagnostic)
-			r.say("\n%s was the first to fail: %s%s", name, cmp.Or(result.Why, result.Exit.String()), quoted(row.Stderr))
+			r.Say("\n%s was the first to fail: %s%s", name, cmp.Or(result.Why, result.Exit.String()), quoted(row.Stderr))
 			r.advise(r.steps[0], &job.Spec, uint8(level), cmp.Or(row.Stderr, result.Why))
 		}
 	}
@@ -241,13 +251,13 @@ func (r *localRun) tell(job *local.Job) {
 	if last := len(job.Results) - 1; last > 0 && job.Results[last][0].Exit == 0 {
 		const most = 4 << 10
 		if b, _ := io.ReadAll(io.LimitReader(job.Results[last][0].Open(task.OutputStdout), most+1)); len(b) > 0 {
-			r.say("\nThe reduction printed:%s", quoted(quantity.Clip(string(b), most)))
+			r.Say("\nThe reduction printed:%s", quoted(quantity.Clip(string(b), most)))
 		}
 	}
 	if r.Out != "" {
-		r.say("All outputs are in %s.", r.Out)
+		r.Say("All outputs are in %s.", r.Out)
 	} else if r.files && r.steps[0].Gather == "" {
-		r.say("Tasks also wrote files. To get them, run the same command with --gather DIR or --out DIR; nothing will be recomputed.")
+		r.Say("Tasks also wrote files. To get them, run the same command with --gather DIR or --out DIR; nothing will be recomputed.")
 	}
 }
 
@@ -256,7 +266,7 @@ func (r *localRun) advise(file *publisher.JobFile, spec *task.JobSpec, level uin
 	file = new(*file)
 	file.Python = local.PythonTools(r.a.Warn) // so that the advice knows of downloaded runtimes
 	for _, advice := range file.FailureAdvice(r.a.Context, spec, level, stderr) {
-		r.say("%s", advice)
+		r.Say("%s", advice)
 	}
 }
 

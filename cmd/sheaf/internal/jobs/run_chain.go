@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/local"
@@ -23,7 +24,7 @@ func (r *localRun) roundEnded(round local.Round) error {
 	if round.Reused {
 		r.reused++
 	}
-	r.say("%s", news)
+	r.Say("%s", news)
 	if r.Follow {
 		r.a.Print(news)
 	}
@@ -34,45 +35,48 @@ func (r *localRun) roundEnded(round local.Round) error {
 func (r *localRun) chain(c *local.Chain) error {
 	if err := r.compute(c, chainText(c.Folder.Chain), r.Cores); err != nil {
 		if r.jobs > 0 {
-			r.say("Done so far: %s. Run the same command again to resume.", terminal.Plural(r.jobs, "job"))
+			r.Say("Done so far: %s. Run the same command again to resume.", terminal.Plural(r.jobs, "job"))
 		}
 		return err
 	}
 	status, out := c.Status(), r.Out != ""
 	v := status.View
-	r.report = tableReport{Job: v.Job, Jobs: &r.jobs, Reused: &r.reused, ResultRoot: v.ResultRoot, WaitsFor: v.WaitsFor, Helps: v.Helps, Stop: v.Chain.Stop}
+	r.Report = tables.Report{Job: v.Job, Jobs: &r.jobs, Reused: &r.reused, ResultRoot: v.ResultRoot, WaitsFor: v.WaitsFor, Helps: v.Helps, Stop: v.Chain.Stop}
 	if c.Stop == nil && (out || r.files) {
-		r.report.Result = c.Folder.ResultDir()
+		r.Report.Result = c.Folder.ResultDir()
 	}
 	earlier := c.Folder.EarlierJobs()
 	if out && earlier > 0 {
-		r.report.Earlier = c.Folder.EarlierDir()
+		r.Report.Earlier = c.Folder.EarlierDir()
 	}
 	if out {
-		r.report.Deleted = c.Deleted
+		r.Report.Deleted = c.Deleted
 	}
-	r.say("")
-	err := r.finishFolder(c.Folder, true)
+	r.Say("")
+	err := r.FinishChain(c.Folder, true)
+	if err == nil {
+		r.printReport(r.gatherChain(c))
+	}
 	if r.reused > 0 {
-		r.say("%d of %s came from an earlier run.", r.reused, terminal.Plural(r.jobs, "job"))
+		r.Say("%d of %s came from an earlier run.", r.reused, terminal.Plural(r.jobs, "job"))
 	}
-	if r.report.Earlier != "" {
-		r.say("Kept %s from earlier runs in %s, until the chain succeeds.", terminal.Plural(earlier, "job"), r.report.Earlier)
+	if r.Report.Earlier != "" {
+		r.Say("Kept %s from earlier runs in %s, until the chain succeeds.", terminal.Plural(earlier, "job"), r.Report.Earlier)
 	}
-	if r.report.Deleted > 0 {
-		r.say("Deleted the earlier results of %s that changed or left the chain.", terminal.Plural(c.Deleted, "job"))
+	if r.Report.Deleted > 0 {
+		r.Say("Deleted the earlier results of %s that changed or left the chain.", terminal.Plural(c.Deleted, "job"))
 	}
 	if c.Stop != nil {
 		r.tellFailure(c, cmp.Or(c.Stop.Source, c.Stop.Step))
 		return status.Err()
 	}
-	r.say("Result root:  %s", v.ResultRoot)
+	r.Say("Result root:  %s", v.ResultRoot)
 	if out {
-		r.say("The last result is in %s, and every job is in %s.", c.Folder.ResultDir(), filepath.Join(c.Folder.Dir, "steps"))
+		r.Say("The last result is in %s, and every job is in %s.", c.Folder.ResultDir(), filepath.Join(c.Folder.Dir, "steps"))
 	} else if r.files {
-		r.say("The last result is stored temporarily in %s. Use --out DIR to keep all results.", c.Folder.ResultDir())
+		r.Say("The last result is stored temporarily in %s. Use --out DIR to keep all results.", c.Folder.ResultDir())
 	}
-	err = cmp.Or(err, r.gathered.show(r.say))
+	err = cmp.Or(err, r.gathered.show(r.Say))
 	if step := c.FailedFinalStep(); step != "" {
 		r.tellFailure(c, step)
 		return cmp.Or(err, terminal.Told(terminal.ExitTaskErrors))
@@ -88,10 +92,10 @@ func (r *localRun) tellFailure(c *local.Chain, step string) {
 	}
 	t, _, _ := publisher.ReadTable(job.Dir, table.Reader{})
 	if i := slices.IndexFunc(t.Rows, func(row table.Row) bool { return row.State == table.Failed }); i >= 0 {
-		r.say("\nTask %d of %s was the first to fail: %s%s", i, step, cmp.Or(t.Rows[i].Why, t.Rows[i].Exit.String()), quoted(t.Rows[i].Stderr))
+		r.Say("\nTask %d of %s was the first to fail: %s%s", i, step, cmp.Or(t.Rows[i].Why, t.Rows[i].Exit.String()), quoted(t.Rows[i].Stderr))
 		file := r.steps[slices.IndexFunc(c.Folder.Chain.Steps, func(s task.Step) bool { return s.Name == step })]
 		r.advise(file, job.Spec, 0, t.Rows[i].Stderr)
 	} else {
-		r.say("\nThe reduction of %s failed: %s%s", step, job.Failure, quoted(job.Remarks()))
+		r.Say("\nThe reduction of %s failed: %s%s", step, job.Failure, quoted(job.Remarks()))
 	}
 }

@@ -2,8 +2,6 @@ package jobs
 
 import (
 	"cmp"
-	"errors"
-	"strconv"
 	"time"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
@@ -13,46 +11,6 @@ import (
 	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/task"
 )
-
-// refutedText warns the reader of a directory; see publisher.Manifest.Refuted.
-const refutedText = "These results are NOT certified: wrong results had been found, or a referee had stopped the job, before they were fetched. sheaf job show lists any corrections."
-
-// sampleFlag controls the sample that certifies the user's own results.
-type sampleFlag struct {
-	Sample sampleSize `help:"How many tasks to recompute on this machine to certify your job's results, or off. Default: 3 %, from 20 to 3,300, within a time budget." env:"SHEAF_SAMPLE" placeholder:"N"`
-}
-
-// sampleSize is like account.Config.Sample.
-type sampleSize int
-
-func (n *sampleSize) UnmarshalText(text []byte) error {
-	size, err := strconv.Atoi(string(text))
-	switch {
-	case len(text) == 0: // the variable is set but empty
-	case string(text) == "off" || err == nil && size == 0:
-		*n = -1
-	case err != nil || size < 0:
-		return errors.New("expected a number of tasks, such as 300, or off")
-	default:
-		*n = sampleSize(size)
-	}
-	return nil
-}
-
-// use applies the flag to a new session.
-func (f sampleFlag) use(s *cli.Session) { s.Config.Sample = int(f.Sample) }
-
-// sampleProgress returns a function that draws the progress of a sample, and erases it at the end.
-func sampleProgress(a *app) func(done, all uint64) {
-	show, erase := a.StatusLine()
-	return func(done, all uint64) {
-		if all == 0 {
-			erase()
-		} else {
-			show("Recomputing a sample on this machine: %d of %d tasks", done, all)
-		}
-	}
-}
 
 // recomputeFlags make sheaf verify recompute a sample.
 type recomputeFlags struct {
@@ -80,7 +38,7 @@ func (f *recomputeFlags) wanted() bool { return f.Sample != nil || f.Bound != ni
 // recompute samples the results in a directory, which came from a cluster unless its ID is zero.
 func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string) (referee.Report, error) {
 	sample, bound := *cmp.Or(f.Sample, new(uint64)), *cmp.Or(f.Bound, new(float64))
-	r := referee.New(f.cluster(a, cluster), referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Progress: sampleProgress(a)})
+	r := referee.New(f.cluster(a, cluster), referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Progress: cli.SampleProgress(a)})
 	if f.From != "" {
 		file, err := (&jobFlags{File: f.From}).load(a)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -56,7 +57,7 @@ func showSteps(a *app, c *protocol.ChainView) {
 			row[3] = s.Rounds[len(s.Rounds)-1].Job.String()
 		}
 		if len(done) > 0 {
-			row[4] = screenText(done[len(done)-1].Printed)
+			row[4] = tables.CellText(done[len(done)-1].Printed)
 		}
 		if len(s.Rounds) > 0 && reusedRounds(&s) == len(s.Rounds) {
 			row[1] += ", reused"

@@ -2,10 +2,12 @@ package jobs
 
 import (
 	"cmp"
+	"errors"
 	"reflect"
 	"slices"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -23,29 +25,12 @@ type submitCommand struct {
 	Within  time.Duration `help:"Ask the cluster to promise to finish the job within this time, such as 36h or 2d. The public log records whether the promise was kept." placeholder:"TIME"`
 	Reach   *bool         `help:"Say how many machines may run the job, before uploading it. This is the default; with --json, --reach also prints the text to standard error." negatable:""`
 	Attend  bool          `hidden:"" help:"Another command is about to wait for the job."`
-	tableFlags
-	sampleFlag
-	cli.ServerFlags
-}
-
-// submission is what the commands that start a job print with --json.
-type submission struct {
-	Calls     uint64     `json:"calls,omitempty"` // of a packed job
-	Continues task.JobID `json:"continues,omitzero"`
-	Job       task.JobID `json:"job,omitzero"` // missing, with name and project, if there was nothing to submit
-	Name      *string    `json:"name,omitempty"`
-	Project   string     `json:"project,omitempty"`
-	Runtime   string     `json:"runtime,omitempty"` // of a new, ordinary job that is native or has --reach
-	Steps     int        `json:"steps,omitempty"`   // of a chain
-	Tasks     uint64     `json:"tasks"`
-
-	Warnings []string `json:"warnings,omitempty"` // about a sweep that is continued
-
-	Reach *account.Reach `json:"reach,omitempty"` // for a native job or with --reach, if the cluster counted its machines
+	tables.Flags
+	cli.ResultFlags
 }
 
 func (c *submitCommand) Run(a *app) error {
-	p, err := c.printer(a)
+	p, err := c.Printer(a)
 	if err != nil {
 		return err
 	}
@@ -69,7 +54,7 @@ func (c *submitCommand) Run(a *app) error {
 	}
 	switch {
 	case c.wantsTable():
-		return p.await(a, s, id)
+		return c.awaitTable(a, p, s, id)
 	case c.Watch:
 		return watch(a, s, id)
 	}
@@ -79,11 +64,11 @@ func (c *submitCommand) Run(a *app) error {
 	return nil
 }
 
-func (c *submitCommand) wantsTable() bool { return !reflect.ValueOf(c.tableFlags).IsZero() }
+func (c *submitCommand) wantsTable() bool { return !reflect.ValueOf(c.Flags).IsZero() }
 
 // submit starts the job. An ordinary job's files are checked before the cluster is contacted; a chain may have to look
 // up other jobs first.
-func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task.JobID, err error) {
+func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id task.JobID, err error) {
 	file, err := c.load(a)
 	if err != nil {
 		return nil, id, err
@@ -98,17 +83,17 @@ func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task
 		}
 		find = s.Finder(a.Context, func(name string, jobs []protocol.JobView) {
 			s.Choose(a, name, jobs)
-			warnOfPartialSource(a, s, jobs[0])
+			tables.WarnOfPartialSource(a, s, jobs[0])
 		})
 	}
 	file.Project = cmp.Or(c.Project, file.Project)
 	plan, err := c.Plan(a, file, find)
 	if err == nil {
-		err = p.protectInputs(func(path string) bool { return file.Reads(plan, path) })
+		err = p.ProtectInputs(func(path string) bool { return file.Reads(plan, path) })
 	}
 	if err == nil {
 		showDirs(a, &plan.Chain)
-		err = c.confirm(a, plan.MaxTasks())
+		err = c.ConfirmSize(a, plan.MaxTasks())
 	}
 	if err == nil {
 		err = plan.Consent(cli.AskToPublish(a))
@@ -119,7 +104,7 @@ func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task
 	if err != nil {
 		return nil, id, err
 	}
-	c.use(s)
+	s.Config.Sample = int(c.Sample)
 	if c.Watch || c.Attend || c.wantsTable() {
 		s.WillWait()
 	}
@@ -132,7 +117,7 @@ func (c *submitCommand) submit(a *app, p *tablePrinter) (s *cli.Session, id task
 	if id, err = s.SubmitChain(a.Context, plan, task.Millis(c.Within.Milliseconds()), a.Say); err != nil {
 		return nil, id, err
 	}
-	result, what := submission{Job: id, Name: &plan.Chain.Name, Project: plan.Project, Tasks: plan.MaxTasks(), Reach: reach}, chainText(&plan.Chain)
+	result, what := cli.Submission{Job: id, Name: &plan.Chain.Name, Project: plan.Project, Tasks: plan.MaxTasks(), Reach: reach}, chainText(&plan.Chain)
 	if job := plan.Job(); job != nil {
 		if detailed {
 			result.Runtime = publisher.RuntimeOf(&job.Spec)
@@ -230,4 +215,18 @@ func showReused(a *app, steps []protocol.StepView) {
 
 func shortList(names []string) string {
 	return terminal.Printable(quantity.List(names, maxListed))
+}
+
+// awaitTable prints a job's table once the job has ended, and returns the job's outcome. Progress goes to a.
+func (c *submitCommand) awaitTable(a *app, p *tables.Printer, s *cli.Session, id task.JobID) error {
+	if !c.Follow {
+		if ended, err := follow(a, s, id); ended == nil || errors.Is(err, publisher.ErrWrongResults) {
+			return err
+		}
+	}
+	err := p.FromCluster(s, id)
+	if err == nil {
+		_, err = s.Watch(a.Context, id, nil)
+	}
+	return leave(a, s, id, err)
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 
 	"github.com/sheafgrid/sheaf/addons/commons"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -158,7 +159,7 @@ func (c *VerifyCommand) conclude(a *app, r verifyResult) error {
 	case !r.OK:
 		return terminal.Told(terminal.ExitInvalid)
 	case r.Refuted:
-		a.Say(refutedText)
+		a.Say(cli.RefutedText)
 	case r.Errata > 0:
 		a.Say("The files are intact, but %s turned out to be wrong. The corrections are in the errata directory.", terminal.Plural(r.Errata, "result"))
 	case !r.local && r.Released > 0:
@@ -189,7 +190,7 @@ func openProof(proof []byte, logKey string) ([]byte, error) {
 }
 
 func (c *VerifyCommand) show(a *app, r verifyResult) {
-	remedy, why, rootSource := "after the download. Fetch it again", showText(r.Job, "URL"), "on the job's page"
+	remedy, why, rootSource := "after the download. Fetch it again", cli.ShowText(r.Job, "URL"), "on the job's page"
 	if r.local {
 		remedy, why, rootSource = "after the run. Run the job again with a new --out directory", "sheaf job table "+terminal.ShellWord(c.Dir), "that sheaf job run printed"
 	}

@@ -15,8 +15,7 @@ import (
 
 type watchCommand struct {
 	Job string `arg:"" help:"The job's ID or name."`
-	sampleFlag
-	cli.ServerFlags
+	cli.ResultFlags
 }
 
 func (c *watchCommand) Run(a *app) error {
@@ -24,7 +23,6 @@ func (c *watchCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	c.use(s)
 	return watch(a, s, id)
 }
 
@@ -73,7 +71,7 @@ const slowJob, slowJobInALog = 2 * time.Second, time.Minute
 // each change with --json. It returns the final view and the job's outcome, or nil and the reason why it gave up.
 func follow(a *app, s *cli.Session, id task.JobID) (ended *protocol.JobView, err error) {
 	printed, since, meter := map[string]int{}, time.Now(), terminal.NewJobMeter(a)
-	note := waitNotes(a, s)
+	note := cli.WaitNotes(a, s)
 	last, err := s.Watch(a.Context, id, func(status publisher.Status) {
 		j := status.View
 		if a.JSON { // otherwise the meter says it
@@ -103,32 +101,6 @@ func follow(a *app, s *cli.Session, id task.JobID) (ended *protocol.JobView, err
 		return nil, leave(a, s, id, err)
 	}
 	return &last.View, err
-}
-
-// waitNotes returns a function that says when volunteers start and stop compiling a job's program, and what blocks the
-// job. The Python package reads these notes. They go to standard error, because its released versions accept no further
-// lines of JSON.
-func waitNotes(a *app, s *cli.Session) func(protocol.JobView) {
-	last, warned, obstacles := "", false, s.Obstacles()
-	return func(j protocol.JobView) {
-		if a.JSON {
-			for _, text := range obstacles.Check(a.Context, j) {
-				a.Warn("(job %s) %s", terminal.Printable(j.Name), text)
-			}
-		}
-		if d := j.CPUDifference; d != nil && len(d.Accepted) == 0 && !warned {
-			a.Warn("waiting for another account (results differ). %s", terminal.Printable(d.Summary+" "+d.Advice))
-			warned = true
-		}
-		switch j.Compiling {
-		case last:
-		case "":
-			a.Warn("no longer waiting for volunteers to compile")
-		default:
-			a.Warn("compiling %s on volunteers' machines (first time only); this may take a few minutes", terminal.Printable(j.Compiling))
-		}
-		last = j.Compiling
-	}
 }
 
 // roundNews describes a job of a chain that has ended.

@@ -1,4 +1,4 @@
-package jobs
+package tables
 
 import (
 	"bytes"
@@ -21,8 +21,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// tableFlags say how to read what tasks printed, and how to present the table.
-type tableFlags struct {
+// Flags say how to read what tasks printed, and how to present the table.
+type Flags struct {
 	CSV     string   `help:"Write the table to a CSV file; use - for standard output." placeholder:"FILE"`
 	Plot    string   `help:"Draw a plot in the terminal and save it as plot.svg. You can add by=COLUMN, log=xy and out=FILE.svg. One column gives a histogram; use auto to have the columns chosen for you." placeholder:"x=COL,y=COL"`
 	Pattern string   `help:"Extract values with a regular expression, such as 'pi is (?P<pi>[0-9.]+)'." placeholder:"REGEXP"`
@@ -38,23 +38,22 @@ const (
 	screenCell = 60 // characters
 )
 
-// tablePrinter prints a table as tableFlags specify.
-type tablePrinter struct {
+// Printer prints a table as Flags specify.
+type Printer struct {
 	table.Reader
+	Report Report // is completed by Finish
+
 	a        *app
-	flags    tableFlags
+	flags    Flags
 	plot     plot.Options
 	plotFile string
-	report   tableReport
 	rounds   bool // the rows are a chain's rounds, and not tasks
 	told     bool // the rows are already on the screen
-
-	beforeReport func() // may be nil
 }
 
-// printer checks the flags, so that an error in them is reported before any long work.
-func (f *tableFlags) printer(a *app) (p *tablePrinter, err error) {
-	p = &tablePrinter{a: a, flags: *f, Reader: table.Reader{Columns: f.Columns, Lines: f.Lines, Stdout: f.Stdout}}
+// Printer checks the flags, so that an error in them is reported before any long work.
+func (f *Flags) Printer(a *app) (p *Printer, err error) {
+	p = &Printer{a: a, flags: *f, Reader: table.Reader{Columns: f.Columns, Lines: f.Lines, Stdout: f.Stdout}}
 	if f.Pattern != "" {
 		if _, err := regexp.Compile(f.Pattern); err != nil {
 			return nil, terminal.Usagef("--pattern: %v", err)
@@ -82,8 +81,8 @@ func (f *tableFlags) printer(a *app) (p *tablePrinter, err error) {
 	return p, cmp.Or(checkTarget("--csv", f.CSV), checkTarget("--plot", p.plotFile))
 }
 
-// protectInputs returns an error if the CSV file or the plot would overwrite a file that the command reads.
-func (p *tablePrinter) protectInputs(isInput func(path string) bool) error {
+// ProtectInputs returns an error if the CSV file or the plot would overwrite a file that the command reads.
+func (p *Printer) ProtectInputs(isInput func(path string) bool) error {
 	if csv := p.flags.CSV; csv != "" && csv != "-" && isInput(csv) {
 		return terminal.Usagef("--csv would overwrite %s, which is an input of this command; choose another file", csv)
 	}
@@ -103,8 +102,8 @@ func checkTarget(flag, path string) error {
 	return nil
 }
 
-// say prints a line of text. It uses standard error if standard output carries CSV.
-func (p *tablePrinter) say(format string, args ...any) {
+// Say prints a line of text. It uses standard error if standard output carries CSV.
+func (p *Printer) Say(format string, args ...any) {
 	if p.flags.CSV == "-" {
 		fmt.Fprintf(p.a.Stderr, format+"\n", args...)
 	} else {
@@ -113,20 +112,20 @@ func (p *tablePrinter) say(format string, args ...any) {
 }
 
 // row prints a new or changed row, if --follow is set.
-func (p *tablePrinter) row(r *table.Row) {
+func (p *Printer) row(r *table.Row) {
 	if !p.flags.Follow {
 		return
 	}
 	p.a.Print(r)
-	result := pairsText(r.Values)
+	result := PairsText(r.Values)
 	if r.State == table.Failed {
-		result = " " + screenText(r.Problem())
+		result = " " + CellText(r.Problem())
 	}
-	p.say("%5d %s  %s:%s", r.Index, pairsText(r.Parameters), r.State, result)
+	p.Say("%5d %s  %s:%s", r.Index, PairsText(r.Parameters), r.State, result)
 }
 
-// rows calls row for every row that has a result.
-func (p *tablePrinter) rows(t table.Table) {
+// Rows prints every row that has a result, if --follow is set.
+func (p *Printer) Rows(t table.Table) {
 	for i := range t.Rows {
 		if t.Rows[i].State != table.Waiting {
 			p.row(&t.Rows[i])
@@ -134,34 +133,36 @@ func (p *tablePrinter) rows(t table.Table) {
 	}
 }
 
-// pairsText formats fields as name=value, each with a leading space.
-func pairsText(fields table.Fields) string {
+// PairsText formats fields as name=value, each with a leading space.
+func PairsText(fields table.Fields) string {
 	var b strings.Builder
 	for _, f := range fields {
-		b.WriteString(" " + screenText(f.Name) + "=" + screenText(f.Text))
+		b.WriteString(" " + CellText(f.Name) + "=" + CellText(f.Text))
 	}
 	return b.String()
 }
 
-func screenText(s string) string {
+// CellText shortens text to one printable line that fits a cell.
+func CellText(s string) string {
 	return terminal.ClipLine(terminal.Printable(strings.ReplaceAll(s, "\n", " ")), screenCell)
 }
 
-// finish prints the complete table with the job's name and state, and writes the CSV file and the plot.
-func (p *tablePrinter) finish(t table.Table, name, state string) error {
+// Finish prints the complete table with the job's name and state, and writes the CSV file and the plot. It leaves
+// printing the Report to the caller, who may have more to add.
+func (p *Printer) Finish(t table.Table, name, state string) error {
 	sheet := t.Sheet()
 	if f := p.flags; f.CSV == "" && f.Plot == "" && !f.Follow && !p.a.JSON && !p.told {
 		p.show(sheet)
 	}
-	p.say("%s", p.summary(t, name, state))
-	p.report.Notes = t.Notes()
-	for _, note := range p.report.Notes {
-		p.say("%s", terminal.Fold("", note))
+	p.Say("%s", p.summary(t, name, state))
+	p.Report.Notes = t.Notes()
+	for _, note := range p.Report.Notes {
+		p.Say("%s", terminal.Fold("", note))
 	}
 	if err := errors.Join(p.writeCSV(sheet), p.writePlot(sheet)); err != nil {
 		return err
 	}
-	r := &p.report
+	r := &p.Report
 	r.Forgotten, r.Warnings = t.Forgotten, t.Warnings()
 	for _, warning := range r.Warnings {
 		p.a.Warn("%s", warning)
@@ -171,16 +172,12 @@ func (p *tablePrinter) finish(t table.Table, name, state string) error {
 	if !p.flags.Follow {
 		r.Rows = t.Rows
 	}
-	if p.beforeReport != nil {
-		p.beforeReport()
-	}
-	p.a.Print(r)
 	return nil
 }
 
-// tableReport is the last object that a command with a table prints with --json. Only sheaf job run sets the optional
+// Report is the last object that a command with a table prints with --json. Only sheaf job run sets the optional
 // fields, except for Rows, Forgotten, Notes and Warnings.
-type tableReport struct {
+type Report struct {
 	Columns    []string           `json:"columns"`
 	Deleted    int                `json:"deleted,omitempty"` // outdated jobs of a chain
 	Earlier    string             `json:"earlier,omitempty"` // the directory with the outdated jobs of a chain that has failed
@@ -207,7 +204,7 @@ type tableReport struct {
 	Gathered []publisher.Gathered `json:"gathered,omitempty"`
 }
 
-func (p *tablePrinter) summary(t table.Table, name, state string) string {
+func (p *Printer) summary(t table.Table, name, state string) string {
 	waiting := "without a result"
 	if publisher.Running.Is(state) {
 		waiting = "queued or in progress"
@@ -232,7 +229,7 @@ func (p *tablePrinter) summary(t table.Table, name, state string) string {
 }
 
 // show prints a table. On a terminal, a long table is cut to its first and last results.
-func (p *tablePrinter) show(s table.Sheet) {
+func (p *Printer) show(s table.Sheet) {
 	s = s.WithoutTrivialRange()
 	lines := s.Lines
 	_, people := p.a.Width()
@@ -250,17 +247,17 @@ func (p *tablePrinter) show(s table.Sheet) {
 	}
 	for _, row := range rows {
 		for i := range row {
-			row[i] = screenText(row[i])
+			row[i] = CellText(row[i])
 		}
 	}
 	p.a.Table(rows[0], rows[1:])
-	p.say("")
+	p.Say("")
 	if long {
-		p.say("Showing %d of %s rows. Use --csv FILE to save them all, or --plot auto to plot them.", shown, quantity.Grouped(uint64(len(s.Lines))))
+		p.Say("Showing %d of %s rows. Use --csv FILE to save them all, or --plot auto to plot them.", shown, quantity.Grouped(uint64(len(s.Lines))))
 	}
 }
 
-func (p *tablePrinter) writeCSV(s table.Sheet) error {
+func (p *Printer) writeCSV(s table.Sheet) error {
 	switch p.flags.CSV {
 	case "":
 		return nil
@@ -274,7 +271,7 @@ func (p *tablePrinter) writeCSV(s table.Sheet) error {
 	if err := writeInPlace(p.flags.CSV, b.Bytes()); err != nil {
 		return fmt.Errorf("--csv: %w", err)
 	}
-	p.say("Wrote %s to %s, with the columns %s.", terminal.Plural(len(s.Lines), "row"), p.flags.CSV, terminal.ClipLine(terminal.Printable(strings.Join(s.Names(), ", ")), 200))
+	p.Say("Wrote %s to %s, with the columns %s.", terminal.Plural(len(s.Lines), "row"), p.flags.CSV, terminal.ClipLine(terminal.Printable(strings.Join(s.Names(), ", ")), 200))
 	return nil
 }
 
@@ -287,7 +284,7 @@ func writeInPlace(path string, data []byte) error {
 	return os.WriteFile(path, data, 0o666)
 }
 
-func (p *tablePrinter) writePlot(s table.Sheet) error {
+func (p *Printer) writePlot(s table.Sheet) error {
 	if p.flags.Plot == "" {
 		return nil
 	}
@@ -305,6 +302,6 @@ func (p *tablePrinter) writePlot(s table.Sheet) error {
 		return fmt.Errorf("--plot: %w", err)
 	}
 	width, _ := p.a.Width()
-	p.say("\n%s\n\nWrote the plot to %s.", drawn.Text(min(max(cmp.Or(width, 80), 60), 100)), p.plotFile)
+	p.Say("\n%s\n\nWrote the plot to %s.", drawn.Text(min(max(cmp.Or(width, 80), 60), 100)), p.plotFile)
 	return nil
 }

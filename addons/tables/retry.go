@@ -1,0 +1,99 @@
+package tables
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// RetryCommand is sheaf job retry.
+type RetryCommand struct {
+	Job  string `arg:"" help:"The job's ID or name."`
+	File string `arg:"" optional:"" help:"A new build of the program, or the updated job file."`
+	Lost bool   `help:"Retry only the calls whose packed task ended early."`
+	cli.ScriptFlags
+	continueFlags
+}
+
+func (c *RetryCommand) Run(a *app, jobs Jobs) error {
+	c.jobs = jobs
+	if (len(c.Package) > 0 || c.Runtime != "") && !cpython.IsScript(c.File) {
+		return terminal.Usagef("--package and --runtime need a script; give the script's path after the job ID")
+	}
+	if c.asksForPackages() && (c.File == "" || c.Upgrade && c.Requirements == "" && !c.jobs.IsJobFile(c.File)) {
+		return terminal.Usagef("to change the packages, give a job file after the job ID, or a script with --requirements")
+	}
+	s, sw, err := c.sweep(a, c.Job)
+	if err != nil {
+		return err
+	}
+	var plans []*publisher.Plan
+	certain := false // some task would certainly fail again
+	failed := sw.failed()
+	for _, job := range sw.Jobs {
+		rows := failed[job.View.Job]
+		if c.Lost {
+			rows = table.Table{Rows: rows}.Lost()
+		}
+		if len(rows) == 0 {
+			continue
+		}
+		plan, err := c.plan(a, s, job.Spec)
+		if err != nil {
+			return err
+		}
+		plans = append(plans, plan.Retry(rows)...)
+		certain = certain || slices.ContainsFunc(rows, func(r table.Row) bool { return r.Exit != task.ExitFailed && !r.Lost })
+	}
+	if len(plans) == 0 {
+		a.Say("There are no failed tasks left to retry. Nothing was submitted.")
+	} else if certain && c.File == "" && c.LimitFlags == (cli.LimitFlags{}) {
+		a.Say("A program that exited with an error will fail the same way again. Specify a new build, or different limits such as --memory 1GiB.")
+	}
+	return c.submit(a, s, sw, plans, "failed task", sw.warnings(plans...))
+}
+
+// plan returns the plan that replaces an old job.
+func (c *RetryCommand) plan(a *app, s *cli.Session, old *task.JobSpec) (*publisher.Plan, error) {
+	if c.File == "" {
+		return &publisher.Plan{Spec: *old}, nil
+	}
+	if c.jobs.IsJobFile(c.File) {
+		return c.planFile(a, s, c.File, old)
+	}
+	native := old.Lock() != nil && environments.RunsScript(old.Args)
+	if old.Image != nil && !native || image.Is(c.File) {
+		return nil, terminal.Usagef("an image needs a command; specify a job file that has both")
+	}
+	wasScript := native || len(old.Args) > 0 && strings.HasPrefix(old.Args[0], "/in/") && cpython.IsScript(old.Args[0])
+	if wasScript != (environments.Interpreter(c.File) != "") {
+		return nil, terminal.Usagef("cannot retry with %s: switching between a Python script and a compiled program requires a job file", c.File)
+	}
+	file, err := c.jobs.Program(a, c.File, c.ScriptFlags, c.EnvironmentFlags)
+	if err == nil {
+		err = c.keepEnvironment(a, s, file, old)
+	}
+	if err != nil {
+		return nil, err
+	}
+	file.Limits, file.InheritsInputs = old.Limits, true
+	if err := c.ChangeLimits(&file.Limits); err != nil {
+		return nil, err
+	}
+	plan, err := c.planJob(a, file)
+	if err != nil {
+		return nil, err
+	}
+	if plan.Environment != nil {
+		old = file.WithLayout(a.Context, *old)
+	}
+	return plan.InPlaceOf(old), nil
+}

@@ -1,0 +1,148 @@
+package tables
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cluster"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type app = terminal.Terminal
+
+// TableCommand is sheaf job table.
+type TableCommand struct {
+	Job string `arg:"" help:"The job's ID or name, or a directory with its results."`
+	Flags
+	cli.ResultFlags
+}
+
+func (c *TableCommand) Run(a *app) error {
+	p, err := c.Printer(a)
+	if err != nil {
+		return err
+	}
+	if err := p.ProtectInputs(func(path string) bool { return publisher.IsResultFile(c.Job, path) }); err != nil {
+		return err
+	}
+	switch {
+	case fsutil.Exists(filepath.Join(c.Job, "manifest.json")):
+		err = c.ofFolder(p)
+	case publisher.IsChainFolder(c.Job):
+		err = c.ofChainFolder(p)
+	default:
+		return c.ofCluster(a, p)
+	}
+	if err == nil {
+		a.Print(&p.Report)
+	}
+	return err
+}
+
+// ofCluster takes the argument as a job's ID or name. A directory without results may have the same name as a job.
+func (c *TableCommand) ofCluster(a *app, p *Printer) error {
+	const noResults = "the directory %s contains no results (sheaf job run and sheaf job fetch write them with --out DIR)"
+	if len(c.Server) == 0 && fsutil.IsDir(c.Job) {
+		return terminal.Usagef(noResults+". For a job of that name on a cluster, add --server URL", c.Job)
+	}
+	if len(c.Server) == 0 {
+		return terminal.Usagef("%q is not a results directory. For a job on a cluster, specify a coordinator with --server URL, or set SHEAF_SERVER", c.Job)
+	}
+	s, id, err := c.ReaderOf(a, c.Job)
+	if publisher.CodeOf(err) == publisher.CodeUnknownName && fsutil.IsDir(c.Job) {
+		return fmt.Errorf(noResults+"; %w", c.Job, err)
+	} else if err != nil {
+		return err
+	}
+	s.SampleProgress = cli.SampleProgress(a)
+	return p.FromCluster(s, id)
+}
+
+func (c *TableCommand) ofFolder(p *Printer) error {
+	t, m, err := publisher.ReadTable(c.Job, p.Reader)
+	if err != nil {
+		return err
+	}
+	if m.Refuted {
+		p.a.Warn(cli.RefutedText)
+	}
+	if first := m.Spec.Continues; !first.IsZero() {
+		p.a.Warn("This directory has only a part of a sweep. See all rows with: sheaf job table %s --server URL", first)
+	}
+	p.Rows(t)
+	if err := p.Finish(t, "The job in "+c.Job, m.State); err != nil || !publisher.Running.Is(m.State) {
+		return err
+	}
+	p.Say("These are the results in the directory; the job may have progressed since.")
+	return nil
+}
+
+func (c *TableCommand) ofChainFolder(p *Printer) error {
+	folder, err := publisher.ReadChainFolder(c.Job)
+	if err != nil {
+		return err
+	}
+	return p.FinishChain(folder, false)
+}
+
+// FinishChain is Finish for a chain's directory. If told is set, the rounds are already on the screen.
+func (p *Printer) FinishChain(f *publisher.ChainFolder, told bool) error {
+	t, rounds, err := f.Table(p.Reader)
+	if err != nil {
+		return err
+	}
+	if f.Refuted() {
+		p.a.Warn(cli.RefutedText)
+	}
+	p.rounds, p.told = rounds, rounds && told
+	if !p.told {
+		p.Rows(t)
+	}
+	return p.Finish(t, "The chain "+f.Manifest.Name, f.Manifest.State)
+}
+
+// FromCluster prints a job's table as it stands or, with --follow, until the job has ended.
+func (p *Printer) FromCluster(s *cli.Session, id task.JobID) error {
+	options := cluster.TableOptions{Reader: p.Reader, Follow: p.flags.Follow, Changed: p.row, Releases: p.a.JSON, Note: p.Say}
+	erase := func() {}
+	if p.flags.Follow {
+		options.Status = cli.WaitNotes(p.a, s)
+	} else {
+		options.Progress, erase = p.a.Progress()
+	}
+	read, err := s.ReadTable(p.a.Context, id, options)
+	erase()
+	if err != nil {
+		return err
+	}
+	j, t := read.Job, read.Table
+	name := "Job " + j.Job.String()
+	if j.Chain != nil {
+		name = "The chain " + j.Name
+	} else if len(read.Jobs) > 1 {
+		name = fmt.Sprintf("The sweep of %d jobs", len(read.Jobs))
+	}
+	p.rounds = read.Rounds
+	err = p.Finish(t, name, j.State)
+	if err == nil {
+		p.a.Print(&p.Report)
+	}
+	if j.Chain != nil { // the remaining advice is about tasks
+		return err
+	}
+	if t.Count(table.Waiting) > 0 && !s.Owns(j) {
+		p.Say("Only the job's publisher sees results before they are final.")
+	}
+	if i := slices.IndexFunc(t.Rows, func(r table.Row) bool { return r.State == table.Failed }); i >= 0 && t.Packed() {
+		p.Say("Add --json to see the tracebacks of the failed calls.")
+	} else if i >= 0 {
+		p.Say("See why tasks failed with: %s", cli.ShowText(t.Rows[i].Job, s.Servers()))
+	}
+	return err
+}

@@ -1,0 +1,121 @@
+package tables_test
+
+import (
+	"flag"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sheafgrid/sheaf/addons/tables"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/lab/coordinatortest"
+	"github.com/sheafgrid/sheaf/lab/sweeptest"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+var long = flag.Bool("long", false, "also run the tests that take seconds")
+
+func needsLong(t *testing.T) {
+	if !*long {
+		t.Skip("it takes seconds: run it with -args -long")
+	}
+}
+
+func TestTableOfASweepThatIsCancelledAndContinued(t *testing.T) {
+	sweeptest.Run(t, 1, func(t *testing.T, c *sweeptest.Story) {
+		key, csv := c.Publisher.Key, tables.Flags{CSV: "-"}
+		id := c.Publisher.Submit(c.Spec("sweep", "1 2 3 4"))
+		c.Compute(3)
+		const early = "index,n,exit,y,state,error\n0,1,0,1.50,accepted,\n1,2,1,,failed,ValueError: no\ufffd\n2,3,0,3.50,accepted,\n3,4,,,waiting,\n"
+		sweeptest.WantOnce(t, c.Table(key, id, csv), early, "is running")
+		sweeptest.WantOnce(t, c.Table(nil, id, csv), "Tasks: 4 queued or in progress.", "Only the job's publisher")
+
+		c.Publisher.Do(protocol.PurposeCancel, protocol.Cancel{Job: id})
+		sweeptest.WantOnce(t, c.Table(key, id, csv), early, "is cancelled")
+
+		again := c.Spec("sweep", "2 5 4")
+		again.Continues = id
+		later := c.Publisher.Submit(again)
+		c.Compute(4)
+		for _, named := range []task.JobID{id, later} {
+			sweeptest.WantOnce(t, c.Table(key, named, csv), "\n0,1,0,1.50,accepted,,"+id.String(), "\n1,2,0,2.50,final,,"+later.String(), "\n3,4,0,4.50,", "\n4,5,1,")
+		}
+		sweeptest.WantOnce(t, c.As(key, func(a *terminal.Terminal, s *cli.Session) error {
+			if _, err := publisher.Fetch(a.Context, s.Source(), later, "results", publisher.FetchOptions{}); err != nil {
+				return err
+			}
+			return (&tables.TableCommand{Job: "results", Flags: csv}).Run(a)
+		}), "\n0,2,0,2.50,final,\n1,5,1,,failed,")
+		sweeptest.WantOnce(t, c.Table(key, id, tables.Flags{Plot: "x=n,y=y"}), "y against n", "4 of 5 rows", "exit 0")
+		if _, err := os.Stat("plot.svg"); err != nil {
+			t.Error(err)
+		}
+		for _, wrong := range []tables.Flags{{Plot: "x=n,y=z"}, {Plot: "y,out=y.png"}, {Pattern: "("}, {CSV: "results"}, {CSV: "no/such.csv"}} {
+			sweeptest.WantOnce(t, c.Table(key, id, wrong), "exit 2")
+		}
+	})
+}
+
+func TestFollowingATableSurvivesTheLeader(t *testing.T) {
+	sweeptest.Run(t, 3, func(t *testing.T, c *sweeptest.Story) {
+		id := c.Publisher.Submit(c.Spec("sweep", "1 2 3 4"))
+		followed := make(chan string)
+		go func() { followed <- c.Table(c.Publisher.Key, id, tables.Flags{Follow: true}) }()
+		c.Compute(2)
+		c.Kill(c.LeaderNode())
+		c.Compute(3)
+		sweeptest.WantOnce(t, <-followed, `{"n":"1"},"state":"accepted"`, `{"n":"1"},"state":"final"`, `{"n":"2"},"state":"failed"`,
+			`{"n":"4"},"state":"final","exit":0,"ended":"done","values":{"y":4.50}}`, `"state":"done","tasks":4,"waiting":0}`+"\nexit 0")
+	})
+}
+
+// A volunteer slips a few wrong results past the checks, and is found out after their release.
+func TestTablesHaveErrataApplied(t *testing.T) {
+	needsLong(t)
+	sweeptest.RunOn(t, coordinatortest.NewLegacy, 1, func(t *testing.T, c *sweeptest.Story) {
+		spec := c.Spec("sweep", "")
+		spec.Args, spec.Check = []string{"{from}"}, task.Check{Replicate: 1, MaxAttempts: 20, Bound: task.MaxBound}
+		spec.Split = task.Split{Kind: task.SplitRange, Range: task.Range{To: 20_000, Step: 1}}
+		id := c.Publisher.Submit(spec)
+		var hosts []*coordinatortest.Host
+		for n := range 6 {
+			hosts = append(hosts, c.NewHost(2+n, func(k *task.Task) (task.Exit, map[string]string) {
+				if n == 0 && k.Job == id && (k.Index > 1000 && k.Index < 12_000 && k.Index%1013 == 0 || k.Index > 16_384) {
+					return 0, map[string]string{task.OutputStdout: "lie"}
+				}
+				return 0, map[string]string{task.OutputStdout: "truth"}
+			}))
+		}
+		followed := make(chan string)
+		go func() { followed <- c.Table(c.Publisher.Key, id, tables.Flags{Follow: true}) }()
+		for range 150 {
+			for _, n := range []int{0, 1, 2, 3, 4, 5, 0, 0, 0, 0} {
+				hosts[n].Contact(64)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		if text := <-followed; !strings.HasSuffix(text, `"waiting":0}`+"\nexit 0: <nil>") {
+			t.Errorf("following ended with %s", text[max(0, len(text)-300):])
+		}
+		if c.Job(id).Errata == 0 {
+			t.Fatal("no wrong result was released: the test shows nothing")
+		}
+		for from, csv := range map[string]string{"command": c.Table(nil, id, tables.Flags{CSV: "-"}), "site": string(c.Get(protocol.JobPath(id) + "/table.csv"))} {
+			if n := strings.Count(csv, ",truth\n"); n != 20_000 {
+				t.Errorf("the %s has %d right results of 20,000", from, n)
+			}
+		}
+	})
+}
+
+func TestCSVToTheNullDevice(t *testing.T) {
+	sweeptest.Run(t, 1, func(t *testing.T, c *sweeptest.Story) {
+		id := c.Publisher.Submit(c.Spec("sweep", "1"))
+		c.Compute(1)
+		sweeptest.WantOnce(t, c.Table(c.Publisher.Key, id, tables.Flags{CSV: os.DevNull}), "Wrote 1 row", "exit 0")
+	})
+}

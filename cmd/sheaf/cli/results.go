@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// RefutedText warns the reader of a directory; see publisher.Manifest.Refuted.
+const RefutedText = "These results are NOT certified: wrong results had been found, or a referee had stopped the job, before they were fetched. sheaf job show lists any corrections."
+
+// ResultFlags are the ServerFlags of a command that reads results, and certifies the user's own with a sample.
+type ResultFlags struct {
+	Sample sampleSize `help:"How many tasks to recompute on this machine to certify your job's results, or off. Default: 3 %, from 20 to 3,300, within a time budget." env:"SHEAF_SAMPLE" placeholder:"N"`
+	ServerFlags
+}
+
+// sampleSize is like account.Config.Sample.
+type sampleSize int
+
+func (n *sampleSize) UnmarshalText(text []byte) error {
+	size, err := strconv.Atoi(string(text))
+	switch {
+	case len(text) == 0: // the variable is set but empty
+	case string(text) == "off" || err == nil && size == 0:
+		*n = -1
+	case err != nil || size < 0:
+		return errors.New("expected a number of tasks, such as 300, or off")
+	default:
+		*n = sampleSize(size)
+	}
+	return nil
+}
+
+// ReaderOf is like ServerFlags.ReaderOf, and sets the size of the session's sample.
+func (f *ResultFlags) ReaderOf(a *terminal.Terminal, name string) (*Session, task.JobID, error) {
+	s, id, err := f.ServerFlags.ReaderOf(a, name)
+	if err == nil {
+		s.Config.Sample = int(f.Sample)
+	}
+	return s, id, err
+}
+
+// SampleProgress returns a function that draws the progress of a sample, and erases it at the end.
+func SampleProgress(a *terminal.Terminal) func(done, all uint64) {
+	show, erase := a.StatusLine()
+	return func(done, all uint64) {
+		if all == 0 {
+			erase()
+		} else {
+			show("Recomputing a sample on this machine: %d of %d tasks", done, all)
+		}
+	}
+}
+
+// WaitNotes returns a function that says when volunteers start and stop compiling a job's program, and what blocks the
+// job. The Python package reads these notes. They go to standard error, because its released versions accept no further
+// lines of JSON.
+func WaitNotes(a *terminal.Terminal, s *Session) func(protocol.JobView) {
+	last, warned, obstacles := "", false, s.Obstacles()
+	return func(j protocol.JobView) {
+		if a.JSON {
+			for _, text := range obstacles.Check(a.Context, j) {
+				a.Warn("(job %s) %s", terminal.Printable(j.Name), text)
+			}
+		}
+		if d := j.CPUDifference; d != nil && len(d.Accepted) == 0 && !warned {
+			a.Warn("waiting for another account (results differ). %s", terminal.Printable(d.Summary+" "+d.Advice))
+			warned = true
+		}
+		switch j.Compiling {
+		case last:
+		case "":
+			a.Warn("no longer waiting for volunteers to compile")
+		default:
+			a.Warn("compiling %s on volunteers' machines (first time only); this may take a few minutes", terminal.Printable(j.Compiling))
+		}
+		last = j.Compiling
+	}
+}
+
+// ShowText returns the command that shows a job on a cluster. servers is the value of --server.
+func ShowText(job task.JobID, servers string) string {
+	return fmt.Sprintf("sheaf job show %s --server %s", job, servers)
+}
