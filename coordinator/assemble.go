@@ -11,10 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
-	"github.com/sheafgrid/sheaf/addons/commons/loans"
-	"github.com/sheafgrid/sheaf/addons/site"
-	"github.com/sheafgrid/sheaf/addons/site/download"
+	"github.com/sheafgrid/sheaf/coordinator/addon"
 	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/collect"
@@ -51,8 +48,7 @@ type Parts struct {
 	Collect  *Collected                             // the parts of these stores from which unused blobs are deleted; nil: none are
 	Bucket   *Bucket                                // the parts of these stores that all nodes share, and from which unused blobs are deleted; nil: there are none
 	Now      func() int64                           // monotonic milliseconds; nil: the process's own
-	Grids    func() []dispatch.Grid                 // how clean power is where hosts are; nil: nobody knows
-	BOINC    *gateway.Config                        // from --boinc; nil: BOINC clients are served once the cluster has an application
+	Addons   addon.Set                              // may be nil
 
 	// Where there are ports:
 	Connections func() gate.Counts // of clients
@@ -60,8 +56,6 @@ type Parts struct {
 	Uploads     uploads.Config     // only Partial, Room, Spare and each area's Direct
 	Inspect     requests.Inspect   // checks published modules; nil: in this process
 	Networks    []netip.Prefix     // that unrelated hosts share
-	Downloads   *download.Offer    // the files that /give offers
-	DialPartner loans.Dialer       // nil: partners' logs are not read
 }
 
 // Collected are stores from which unused blobs are deleted, and their clock.
@@ -87,6 +81,7 @@ type Assembly struct {
 	sweep    *sweep.Sweeper
 	outside  *http.ServeMux // for clients, publishers and browsers
 	inside   *http.ServeMux // for coordinators
+	hooks    addon.Hooks
 	counts   counts
 	started  time.Time
 }
@@ -147,13 +142,12 @@ func (a *Assembly) openAPI() {
 	rnd := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	tasks := dispatch.NewTasks(public)
 	a.dispatch = dispatch.New(a.Node, outputs, tasks, rnd, logger)
-	a.dispatch.HeedPower(p.Grids)
 	released := archive.New(a.Node, public, outputs)
 	a.sweep = sweep.New(a.Node, public, outputs, released, tasks, logger)
 	a.sweep.HeedCallers(a.dispatch)
 	log := ledgerlog.New(a.Node, public)
 
-	reader := &views.Reader{Name: id.Node, Cluster: id.Cluster, Fingerprint: p.Front.Fingerprint(), Node: a.Node, Dispatch: a.dispatch, Fleet: a.dispatch.Fleet(), Archive: released, Log: log}
+	reader := &views.Reader{Name: id.Node, Cluster: id.Cluster, Fingerprint: p.Front.Fingerprint(), Node: a.Node, Dispatch: a.dispatch, Fleet: a.dispatch.Fleet(), Archive: released}
 	forwarder := forward.New(forward.Config{
 		Name: id.Node, Node: a.Node, NotYet: a.members.NotYet, Client: p.Peers.Client(), Shared: p.Networks, Patience: p.Timing.Heartbeat,
 	})
@@ -165,32 +159,40 @@ func (a *Assembly) openAPI() {
 	up.Cluster, up.Node, up.Public.Store, up.Outputs.Store = id.Cluster, a.Node, public, uploaded
 	up.Asked, up.Network, up.Refusal, up.Logger = a.dispatch.Asked, forwarder.Network, a.refusal, logger
 	receiver := uploads.New(up)
-	website := site.New(site.Config{
-		Node: a.Node, Members: a.members, Log: log, Public: public, Views: reader, Forward: forwarder, OpenAPI: httpapi.OpenAPI,
-		Downloads: p.Downloads, ServerPin: p.Front.ServerPin, SeesDetails: a.seesDetails, Refusal: a.refusal, Logger: logger,
-	})
 	a.api = httpapi.New(httpapi.Config{
 		Node: a.Node, Dispatch: a.dispatch, Log: log, Members: a.members, Public: public, Outputs: uploaded, DirectPublic: up.Public.Direct,
-		Views: reader, Forward: forwarder, Requests: signed, Uploads: receiver, Site: website.Routes(),
+		Views: reader, Forward: forwarder, Requests: signed, Uploads: receiver,
 		Holds: p.Public.Has, Refusal: a.refusal, Logger: logger,
 	})
 	if p.Bucket != nil {
 		a.api.Holds = p.Bucket.Public.InPlace
 	}
 
-	boinc := *cmp.Or(p.BOINC, &gateway.Config{OnDemand: true})
-	boinc.Cluster, boinc.URL, boinc.Node, boinc.Public, boinc.Logger = id.Cluster, id.URL, a.Node, public, logger
-	boinc.API, boinc.Requests, boinc.Uploads, boinc.Network, boinc.SendPage = a.api, signed, receiver, forwarder.Network, website.SendPage
-	face := gateway.New(boinc)
-	a.api.BOINC, signed.BOINC, website.BOINC = face, face, face
+	if p.Addons != nil {
+		a.hooks = p.Addons.Attach(addon.Core{
+			Cluster: id.Cluster, URL: id.URL, Dir: p.Dir, Node: a.Node, Members: a.members, Log: log, Public: public, Views: reader,
+			Forward: forwarder, Requests: signed, Uploads: receiver, API: a.api, OpenAPI: httpapi.OpenAPI, Refusal: a.refusal, Logger: logger,
+			ServerPin: p.Front.ServerPin, Signer: a.api.Signer, SeesDetails: a.seesDetails,
+		})
+	}
+	signed.Checks = a.hooks.Checks
+	a.dispatch.HeedPower(a.hooks.Grids)
+	a.route()
+}
 
+// route sets up the routing of both ports.
+func (a *Assembly) route() {
+	for _, routes := range a.hooks.Routes {
+		a.api.Mount(routes)
+	}
+	api := cmp.Or[http.Handler](a.hooks.Gateway, a.api)
 	a.outside, a.inside = http.NewServeMux(), http.NewServeMux()
 	a.outside.HandleFunc("GET "+pathMetrics, a.serveMetrics)
 	a.outside.HandleFunc("GET /healthz", a.serveLiveness)
-	a.outside.Handle("/", face)
+	a.outside.Handle("/", api)
 	rest := http.NewServeMux()
 	rest.Handle("/internal/", a.blobs.Handler(a.members.Changes))
-	rest.Handle("/", face)
+	rest.Handle("/", api)
 	a.members.Handle(a.outside, a.inside, rest)
 }
 
@@ -205,7 +207,12 @@ func (a *Assembly) refusal(err error) *protocol.Error {
 }
 
 // Handler answers HTTP requests of clients, publishers and browsers.
-func (a *Assembly) Handler() http.Handler { return gateway.AcceptDoubleSlashes(a.outside) }
+func (a *Assembly) Handler() http.Handler {
+	if a.hooks.Wrap != nil {
+		return a.hooks.Wrap(a.outside)
+	}
+	return a.outside
+}
 
 // PeerHandler answers HTTP requests of coordinators; peers.CallerOf says whose.
 func (a *Assembly) PeerHandler() http.Handler { return a.inside }
@@ -223,7 +230,7 @@ func (a *Assembly) run(ctx context.Context, stopping func()) error {
 		return nodeErr
 	})
 	g.Go(func() error { return a.members.Run(ctx) })
-	g.Go(func() error { return a.api.Run(ctx) })
+	g.Go(func() error { return pace.Together(ctx, a.hooks.Run...) })
 	if a.collect != nil {
 		g.Go(func() error { return a.collect.Run(ctx) })
 	}
@@ -269,13 +276,9 @@ func (a *Assembly) lead(ctx context.Context) error {
 	if err := a.initCluster(ctx); err != nil {
 		return err
 	}
-	loops := []pace.Loop{a.sweep.Run, a.members.Lead}
+	loops := append([]pace.Loop{a.sweep.Run, a.members.Lead}, a.hooks.Lead...)
 	if a.shared != nil {
 		loops = append(loops, a.shared.Run)
-	}
-	if a.parts.DialPartner != nil {
-		partners := loans.Watcher{Node: a.Node, LogKey: a.api.Log.Key, Dial: a.parts.DialPartner, Logger: a.parts.Logger}
-		loops = append(loops, partners.Run)
 	}
 	return pace.Together(ctx, loops...)
 }

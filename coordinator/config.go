@@ -13,17 +13,15 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
-	"github.com/sheafgrid/sheaf/addons/s3"
-	"github.com/sheafgrid/sheaf/addons/site/download"
+	"github.com/sheafgrid/sheaf/coordinator/addon"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
 	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
-	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -43,11 +41,8 @@ type Config struct {
 	Quota     int64              // bytes for blobs and for outputs each; 0: no limit
 	CopyRate  int64              // bytes a second that this node may copy when the members change; 0: no limit
 	Reserve   int64              // bytes of the disk that blobs leave free, for the log and everything else
-	S3        *s3.Config         // the bucket for programs, inputs, sheaves and large outputs; nil: the disks of the nodes
-	S3Hidden  bool               // clients cannot reach the S3 server: coordinators pass blobs on
 	Scrub     int64              // bytes a second that the search for damaged blobs reads; 0: none
 	Timing    consensus.Timing
-	Power     []PowerSource // who tells how clean power is, region by region; none: jobs do not wait for it
 
 	MaxConnections int            // of clients, fewer where there are not enough file descriptors; 0: DefaultConnections
 	MaxPerHost     int            // of them, from one address; 0: no bound
@@ -57,8 +52,9 @@ type Config struct {
 	Logger  *slog.Logger
 	Program string // the version of the program, for the operator to see
 
-	Downloads *download.Offer // what /give offers; nil: nothing. The caller closes it
-	BOINC     *gateway.Config // from --boinc; nil: BOINC clients are served once the cluster has an application
+	Addons       addon.Set      // may be nil
+	Bucket       storage.Bucket // holds programs, inputs, sheaves and large outputs; if nil, the nodes' disks do
+	BucketHidden bool           // clients cannot reach the bucket, so coordinators pass blobs on
 
 	// Now reads a monotonic clock in milliseconds; nil means the process's own.
 	Now func() int64
@@ -240,32 +236,8 @@ func (c *Config) completeHTTPS(host string, port int) error {
 		return fmt.Errorf("--advertise %q: this node serves HTTPS; use an https:// URL", c.Advertise)
 	case !a.Encrypted() && outside && c.HTTPS.Encryption != EncryptNot:
 		return fmt.Errorf("--advertise %q: remote clients would use plain HTTP, which can be read and modified in transit; advertise an https:// URL, or add --tls off if this is intended", c.Advertise)
-	case c.BOINC != nil:
-		return c.checkForBOINC(kind, a, outside)
-	}
-	return nil
-}
-
-// checkForBOINC refuses an address or a certificate that BOINC clients could not use safely.
-func (c *Config) checkForBOINC(kind front.Kind, a protocol.Address, outside bool) error {
-	cert, key := c.HTTPS.Cert, c.HTTPS.Key
-	if fsutil.Exists(front.Installed(c.Dir)) && kind == front.Own {
-		kind, cert, key = front.Files, front.Installed(c.Dir), front.Installed(c.Dir)
-	}
-	if kind == front.Own {
-		return fmt.Errorf("--boinc: %w", gateway.ErrCertificate)
-	}
-	if !outside {
-		a.Pin = task.Digest{}
-	}
-	if err := gateway.CheckAddress(a.String()); err != nil {
-		return fmt.Errorf("--boinc: %w", err)
-	}
-	if kind != front.Files || !outside {
-		return nil
-	}
-	if err := front.Trusted(cert, key, a.Hostname(), c.Wall()); err != nil {
-		return fmt.Errorf("--boinc: %w. %w", err, gateway.ErrCertificate)
+	case c.Addons != nil:
+		return c.Addons.CheckFront(front.Config{Kind: kind, Address: a, Dir: c.Dir, Cert: c.HTTPS.Cert, Key: c.HTTPS.Key, Now: c.Wall})
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -119,7 +120,7 @@ func TestBOINCNeedsAPublicCertificate(t *testing.T) {
 		{":443", "https://two.example", files, "not two.example"},
 		{"127.0.0.1:7710", "", files, ""},
 	} {
-		cfg := Config{Dir: "n1", Listen: k.listen, Advertise: k.advertise, HTTPS: k.https, BOINC: &gateway.Config{}, Logger: slog.New(slog.DiscardHandler)}
+		cfg := Config{Dir: "n1", Listen: k.listen, Advertise: k.advertise, HTTPS: k.https, Addons: fullnode.Addons{BOINC: &gateway.Config{}}, Logger: slog.New(slog.DiscardHandler)}
 		if err := cfg.complete(); (err == nil) != (k.says == "") || err != nil && !strings.Contains(err.Error(), k.says) {
 			t.Errorf("%+v: got %v", k, err)
 		}

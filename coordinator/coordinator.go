@@ -19,7 +19,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sheafgrid/sheaf/addons/commons/loans"
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/collect"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
@@ -49,7 +48,6 @@ type Coordinator struct {
 	port       *peers.Port
 	known      atomic.Pointer[members.Members] // set when the node is put together
 	front      *front.Front
-	feeds      *feeds
 	unlock     func() error
 }
 
@@ -144,7 +142,7 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 		return err
 	})
 	c.disk, err = disk.Open(ctx, disk.Config{
-		Dir: c.cfg.Dir, Quota: c.cfg.Quota, Reserve: c.cfg.Reserve, Scrub: c.cfg.Scrub, S3: c.cfg.S3, Cluster: id.Cluster, Logger: c.cfg.Logger,
+		Dir: c.cfg.Dir, Quota: c.cfg.Quota, Reserve: c.cfg.Reserve, Scrub: c.cfg.Scrub, Bucket: c.cfg.Bucket, Cluster: id.Cluster, Logger: c.cfg.Logger,
 	})
 	defer func() {
 		if err != nil { // no node has taken over the log, so it must be closed here
@@ -165,25 +163,21 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 			Local: members.Loopback(c.listener.Addr().String()) && members.Loopback(c.cfg.Raft), Wall: c.cfg.Wall, Logger: c.cfg.Logger,
 			Program: c.cfg.Program, Front: c.front, Group: c.cfg.Group, Spare: c.disk.Spare,
 		},
-		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Link: c.link, BOINC: c.cfg.BOINC, DialPartner: loans.Dial,
+		Raft: raft, Public: c.disk.Public, Outputs: c.disk.Outputs, Timing: c.cfg.Timing, Now: c.cfg.Now, Connections: c.gate.Counts, Link: c.link,
 		Collect: &Collected{Clock: c.disk.Clock, Config: collect.Config{Public: c.disk.Public, Outputs: c.disk.Outputs.Large, Small: c.disk.Outputs.Alone, Pace: collectPace}},
 		Uploads: uploads.Config{Partial: c.disk.Uploads, Room: func(bytes int64) (func(), error) { return c.disk.Take(1, bytes) }, Spare: c.disk.Spare},
-		Inspect: c.cfg.Inspect, Networks: c.cfg.SharedNetworks, Downloads: c.cfg.Downloads,
+		Inspect: c.cfg.Inspect, Networks: c.cfg.SharedNetworks, Addons: c.cfg.Addons,
 	}
 	if c.cfg.Join != "" {
 		parts.Find = start.Find
 	} else if c.cfg.Group != nil {
 		parts.Find = start.FindPeer
 	}
-	c.feeds = newFeeds(c.cfg.Power, c.cfg.Dir, c.cfg.Logger)
-	if len(c.feeds.all) > 0 {
-		parts.Grids = c.feeds.grids
-	}
 	if bucket := c.disk.Bucket; bucket != nil {
 		parts.Public, parts.Shared = bucket.Public, disk.InBucket
 		parts.Collect.Public, parts.Collect.Outputs = nil, nil
 		parts.Bucket = &Bucket{Public: bucket.Public, Outputs: bucket.Outputs, Pace: collectPace}
-		if !c.cfg.S3Hidden {
+		if !c.cfg.BucketHidden {
 			parts.Uploads.Public.Direct, parts.Uploads.Outputs.Direct = bucket.Public, bucket.Outputs
 		}
 	}
@@ -316,7 +310,7 @@ func (c *Coordinator) run(ctx context.Context, stopping func()) error {
 	c.gate.Attach(clients)
 	c.port.Attach(coordinators)
 	var assemblyErr error
-	err := pace.Together(ctx, c.port.Run, c.front.Run, c.link.Run, c.feeds.run,
+	err := pace.Together(ctx, c.port.Run, c.front.Run, c.link.Run,
 		func(ctx context.Context) error {
 			assemblyErr = c.Assembly.run(ctx, stopping) // also calls stopping when another part fails
 			return assemblyErr

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/site/download"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -29,12 +30,12 @@ func TestEachNodeGivesItsProgram(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := config(t, "n1")
-	first.Bootstrap, first.HTTPS.Encryption, first.Downloads = &members.Bootstrap{Anyone: true}, coordinator.EncryptOwn, offer
+	first.Bootstrap, first.HTTPS.Encryption, first.Addons = &members.Bootstrap{Anyone: true}, coordinator.EncryptOwn, fullnode.Addons{Downloads: offer}
 	n1 := start(t, first)
 	defer n1.stop(t)
 	n1.members(t, "n1")
 	second := joining(t, "n2", n1, invite(t, n1, time.Hour))
-	second.Downloads = offer
+	second.Addons = first.Addons
 	n2 := start(t, second)
 	defer n2.stop(t)
 	n2.members(t, "n1", "n2")

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -32,7 +33,7 @@ func startNode(t *testing.T, dir string) *coordinator.Coordinator {
 	}
 	c, err := coordinator.Open(t.Context(), coordinator.Config{
 		Dir: dir, Listen: fmt.Sprintf("127.0.0.1:%d", ports[0]), Raft: fmt.Sprintf("127.0.0.1:%d", ports[1]),
-		Bootstrap: &members.Bootstrap{Anyone: true}, Logger: slog.New(slog.DiscardHandler),
+		Bootstrap: &members.Bootstrap{Anyone: true}, Addons: fullnode.Addons{}, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)

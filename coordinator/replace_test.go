@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/members"
@@ -73,7 +74,7 @@ func (r *running) members(t *testing.T, want ...task.NodeID) {
 // config has the long lease of TimingWAN: these nodes run in real time, and a busy machine must not cause an election.
 func config(t *testing.T, name task.NodeID) coordinator.Config {
 	t.Helper()
-	return coordinator.Config{Dir: t.TempDir(), Name: name, Listen: address(t), Raft: address(t), Timing: consensus.TimingWAN()}
+	return coordinator.Config{Dir: t.TempDir(), Name: name, Listen: address(t), Raft: address(t), Addons: fullnode.Addons{}, Timing: consensus.TimingWAN()}
 }
 
 // A new node at the addresses of a lost one takes its place, and the lost one,

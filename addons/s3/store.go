@@ -1,18 +1,3 @@
-// Package s3 keeps blobs in a bucket of any server that speaks the S3 protocol.
-//
-// A blob is an object with its plain bytes, so that clients can read it from the server themselves, by URLs that Direct
-// signs. Its bytes are verified before the object is there: the last of them are held back until the digest of all is
-// known to be right. A blob of more than 1 MiB has a second object with the digests of its chunks, so that any range
-// can be checked when it is read. The package trusts the server to keep what it has acknowledged, and nothing else.
-//
-//	<prefix>/blob/<digest>       the bytes
-//	<prefix>/list/<digest>       of more than 1 MiB: the chunks' digests, one after the other, and the digest of those
-//	<prefix>/incoming/<random>   what a client is sending, not verified yet
-//	<prefix>/aside/<digest>/<n>  the bytes of a blob that was put aside, with its stamp
-//
-// A server that does not answer, or refuses, is storage.ErrUnavailable; a full one storage.ErrNoSpace. Each call tries
-// a few times, for seconds, and then says so: what to do about it is the caller's to decide. The package starts no
-// goroutine but those that PutBatch waits for, logs nothing, and lets no key into an error.
 package s3
 
 import (
@@ -45,8 +30,6 @@ type Store struct {
 	transport *http.Transport
 	keeps     chan struct{} // holds one for each large blob of which a part is kept while it is sent
 }
-
-var _ storage.Shared = (*Store)(nil)
 
 // How long a server may be silent, and how often a call is tried.
 const (
@@ -253,6 +236,12 @@ func ReadKeys(ctx context.Context, path string) (Keys, error) {
 // Name names the bucket and its server, without its keys.
 func (c Config) Name() string {
 	return strings.TrimSuffix(strings.TrimSuffix(c.Endpoint, "/")+"/"+c.Bucket+"/"+c.Prefix, "/")
+}
+
+// Open implements storage.Bucket.
+func (c Config) Open(prefix string) (storage.BucketStore, error) {
+	c.Prefix = strings.TrimPrefix(c.Prefix+"/"+prefix, "/")
+	return New(c)
 }
 
 var (

@@ -42,7 +42,7 @@ func (s *Site) serveDownload(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Site) serveTab(w http.ResponseWriter, r *http.Request) error {
-	if !tab.Serve(w, r.PathValue("version"), r.PathValue("name"), s.Views.Origins()) {
+	if !tab.Serve(w, r.PathValue("version"), r.PathValue("name"), s.origins()) {
 		return protocol.Refuse(protocol.CodeNotFound, "this coordinator has no such file for the browser client; if it was upgraded, reload /give")
 	}
 	return nil

@@ -6,20 +6,23 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/addons/site/web"
-	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/addon"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/lab/fakenode"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-type fakeNode struct{ *fakenode.Leader }
+type fakeNode struct {
+	addon.Node
+	leader *fakenode.Leader
+}
 
-func (fakeNode) Status() consensus.Status { return consensus.Status{} }
+func (n fakeNode) View(fn func(*state.State)) { n.leader.View(fn) }
 
 // A link to /give keeps its project chosen, however many came after it.
 func TestLinksOutlastTheListOfProjects(t *testing.T) {
 	l := fakenode.New(t, 0, 0)
-	s := New(Config{Node: fakeNode{l}})
+	s := New(Config{Core: addon.Core{Node: fakeNode{leader: l}}})
 	s.ServerPin = func() task.Digest { return task.Digest{} }
 	for n := range maxProjects {
 		l.Apply(t, &state.CreateProject{Request: l.Request(fakenode.Key(1 << 40)), Name: fmt.Sprint("later-", n)})

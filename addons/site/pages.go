@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/site/summary"
 	"github.com/sheafgrid/sheaf/addons/site/web"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
@@ -39,12 +40,12 @@ func (s *Site) overviewPage(r *http.Request, top web.Top) (web.Page, error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), hoursWithin) // others wait for the same page
 		defer cancel()
 		var err error
-		if p.Hours, err = s.Views.LastHours(ctx); err != nil {
+		if p.Hours, err = s.summary.LastHours(ctx); err != nil {
 			s.Logger.Debug("rendering the home page without its chart", "error", err)
 		}
 		return p
 	})
-	page.Top, page.Now = top, s.Views.Overview()
+	page.Top, page.Now = top, s.summary.Overview()
 	return page, nil
 }
 
@@ -103,7 +104,7 @@ func projectOf(v *state.State, id task.ProjectID) web.Project {
 }
 
 func (s *Site) projectsPage(r *http.Request, top web.Top) (web.Page, error) {
-	past, err := s.Views.PastDays(r.Context())
+	past, err := s.summary.PastDays(r.Context())
 	if err != nil {
 		s.Logger.Debug("rendering the projects page without earlier days", "error", err)
 	}
@@ -135,7 +136,7 @@ func (s *Site) projectPage(r *http.Request, top web.Top) (web.Page, error) {
 			}
 			b := web.Program{App: app.Name, Digest: one.Program, Published: one.Published}
 			if on := task.PlatformOf(one.Meter); on.Native() {
-				b.System = views.SystemName(on)
+				b.System = summary.SystemName(on)
 			}
 			page.Programs = append(page.Programs, b)
 		})
@@ -148,15 +149,15 @@ func (s *Site) projectPage(r *http.Request, top web.Top) (web.Page, error) {
 }
 
 func (s *Site) peoplePage(_ *http.Request, top web.Top) (web.Page, error) {
-	c := s.Views.Volunteers()
+	c := s.summary.Volunteers()
 	return web.People{
-		Top: top, Now: s.Views.Overview(), Accounts: c.Accounts[:min(len(c.Accounts), maxPeople)], Teams: c.Teams[:min(len(c.Teams), maxPeople)],
+		Top: top, Now: s.summary.Overview(), Accounts: c.Accounts[:min(len(c.Accounts), maxPeople)], Teams: c.Teams[:min(len(c.Teams), maxPeople)],
 		Listed: len(c.Accounts), Unlisted: c.Unlisted, Systems: c.Systems, Spread: c.Spread,
 	}, nil
 }
 
 func (s *Site) teamPage(r *http.Request, top web.Top) (web.Page, error) {
-	name, c := r.PathValue("team"), s.Views.Volunteers()
+	name, c := r.PathValue("team"), s.summary.Volunteers()
 	var team *protocol.ListedTeam
 	s.Node.View(func(v *state.State) { team = v.Registry.Team(name) })
 	if team == nil || team.Accounts == 0 {
@@ -173,7 +174,7 @@ func (s *Site) teamPage(r *http.Request, top web.Top) (web.Page, error) {
 }
 
 func (s *Site) sharesPage(r *http.Request, top web.Top) (web.Page, error) {
-	past, err := s.Views.PastDays(r.Context())
+	past, err := s.summary.PastDays(r.Context())
 	page := web.Shares{Top: top, Waits: s.Views.Waits(), Days: past.Days}
 	s.Node.View(func(v *state.State) { page.Policy, page.Today = views.Policy(v), views.Shares(v) })
 	return page, err
@@ -220,21 +221,4 @@ func (s *Site) apiPage(_ *http.Request, top web.Top) (web.Page, error) {
 	}
 	slices.SortFunc(routes, func(a, b web.Route) int { return strings.Compare(a.Path, b.Path) })
 	return web.API{Top: top, Pin: s.ServerPin(), Routes: routes}, nil
-}
-
-// serveHealth shows which coordinators are up. Versions, disks, clocks and backups would help an attacker, so only the
-// operator sees them; ?details makes a browser ask for the metrics token.
-func (s *Site) serveHealth(w http.ResponseWriter, r *http.Request) error {
-	page := web.Health{Top: s.top(w, "health"), Node: s.Node.Status().NodeView, Members: s.Members.Seen()}
-	status := http.StatusOK
-	switch {
-	case s.SeesDetails(r):
-		page.Details = &web.Details{Erring: s.erring.Get(views.FreshFor, s.Views.ErringHosts)}
-		page.Details.Backup, page.Details.BackupAge = s.Members.LastBackup()
-	case r.URL.Query().Has("details"):
-		w.Header().Set("WWW-Authenticate", `Basic realm="Sheaf: any name, and the metrics token as the password"`)
-		status = http.StatusUnauthorized
-	}
-	s.sendPage(w, page, status)
-	return nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func (s *Site) partnersPage(_ *http.Request, top web.Top) (web.Page, error) {
-	page := web.Partners{Top: top, Lending: s.Views.Lending(task.Key{})}
+	page := web.Partners{Top: top, Lending: s.Lending(task.Key{})}
 	s.Node.View(func(v *state.State) { page.Agreed = v.Cluster().Partners })
 	return page, nil
 }

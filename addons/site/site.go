@@ -1,69 +1,52 @@
-// Package site serves a coordinator's website: its pages, the tables and plots of results, and the downloads for
-// volunteers. Package views supplies the data, and package web has the templates.
-//
-// Pages are built from this node's own state, so they work without a leader, and they say when that state is old.
-// Except for the operator's details on /health, they show only public data.
 package site
 
 import (
 	"bytes"
-	"log/slog"
+	"context"
 	"net/http"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/site/download"
+	"github.com/sheafgrid/sheaf/addons/site/summary"
 	"github.com/sheafgrid/sheaf/addons/site/tab"
 	"github.com/sheafgrid/sheaf/addons/site/web"
+	"github.com/sheafgrid/sheaf/coordinator/addon"
 	"github.com/sheafgrid/sheaf/coordinator/answer"
-	"github.com/sheafgrid/sheaf/coordinator/blobs"
-	"github.com/sheafgrid/sheaf/coordinator/consensus"
-	"github.com/sheafgrid/sheaf/coordinator/forward"
-	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
-	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Node is the replicated state machine.
-type Node interface {
-	View(fn func(*state.State))
-	Status() consensus.Status
-}
-
 // Config holds the dependencies of a Site.
 type Config struct {
-	Node        Node
-	Members     *members.Members
-	Log         *ledgerlog.Log
-	Public      blobs.Part
-	BOINC       interface{ Enabled() bool } // may be set after New, but before the first request
-	Views       *views.Reader
-	Forward     *forward.Forwarder
-	OpenAPI     []byte                   // the document that /api summarizes
-	Downloads   *download.Offer          // the files that /give offers; may be nil
-	ServerPin   func() task.Digest       // returns the fingerprint of this node's TLS key, or zero if clients need none
-	SeesDetails func(*http.Request) bool // reports whether a reader of /health is the operator
-	Refusal     answer.Refuser
-	Logger      *slog.Logger
+	addon.Core
+	Downloads *download.Offer                            // the files that /give offers; may be nil
+	Lending   func(reader task.Key) protocol.LendingView // returns the figures for /partners
+	BOINC     interface{ Enabled() bool }                // may be set after New, but before the first request
 }
 
 // Site is the website of one coordinator.
 type Site struct {
 	Config
-	first  pace.Cached[web.Overview] // the home page
-	erring pace.Cached[[]protocol.HostView]
-	tables tables
+	first   pace.Cached[web.Overview] // the home page
+	erring  pace.Cached[[]protocol.HostView]
+	tables  tables
+	summary summary.Reader
+	live    *feed
 }
 
 // New returns a Site.
 func New(cfg Config) *Site {
 	s := &Site{Config: cfg, tables: tables{making: make(turns, 1), drawing: make(turns, 1)}}
 	s.tables.kept.Capacity = tablesKept
+	s.summary.Reader, s.summary.Log = cfg.Views, cfg.Log
+	s.live = newFeed(s.event)
 	return s
 }
+
+// Run updates the live figures until ctx ends.
+func (s *Site) Run(ctx context.Context) error { return s.live.run(ctx) }
 
 // Routes returns the site's handlers.
 func (s *Site) Routes() answer.Routes {
@@ -85,6 +68,11 @@ func (s *Site) Routes() answer.Routes {
 		"GET /bring":              s.page("bring", func(_ *http.Request, top web.Top) (web.Page, error) { return web.Bring{Top: top}, nil }),
 		"GET /api":                s.page("api", s.apiPage),
 		"GET /health":             s.serveHealth,
+
+		"GET " + protocol.PathLive:     answer.Always(s.live.ServeHTTP),
+		"GET " + protocol.PathOverview: s.Forward.Local(answer.JSON(answer.Plain(s.summary.Overview))),
+		"GET " + protocol.PathPeople:   s.Forward.Fresh(answer.JSON(answer.Plain(func() any { return s.summary.Volunteers().PeopleView }))),
+		"GET " + protocol.PathDays:     s.Forward.Fresh(answer.JSON(func(r *http.Request) (any, error) { return s.summary.PastDays(r.Context()) })),
 
 		job + "/table.csv": s.Forward.Local(s.serveCSV),
 		job + "/plot.svg":  s.Forward.Local(s.servePlot),
@@ -153,7 +141,7 @@ func (s *Site) sendPage(w http.ResponseWriter, page web.Page, status int) {
 	h := w.Header()
 	policy := "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; connect-src 'self'"
 	if _, computes := page.(web.Give); computes { // a closing tab tells every coordinator
-		policy += " " + strings.Join(s.Views.Origins(), " ")
+		policy += " " + strings.Join(s.origins(), " ")
 		tab.Isolate(h)
 	}
 	h.Set("Content-Security-Policy", policy)

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/s3"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -91,9 +92,9 @@ func startBucketNode(t *testing.T, server *s3test.Server, dir string, ahead time
 	began := time.Now()
 	n.Coordinator, err = coordinator.Open(t.Context(), coordinator.Config{
 		Dir: dir, Listen: n.address, Raft: fmt.Sprintf("127.0.0.1:%d", ports[1]), Bootstrap: &members.Bootstrap{Anyone: true},
-		Now:  func() int64 { return time.Since(began).Milliseconds() + n.ahead.Load() },
-		Wall: func() time.Time { return time.Now().Add(time.Duration(n.ahead.Load()) * time.Millisecond) },
-		S3:   &cfg, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
+		Now:    func() int64 { return time.Since(began).Milliseconds() + n.ahead.Load() },
+		Wall:   func() time.Time { return time.Now().Add(time.Duration(n.ahead.Load()) * time.Millisecond) },
+		Bucket: cfg, Addons: fullnode.Addons{}, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/mirror"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -44,7 +45,7 @@ const (
 func coordinatorWithClock() {
 	var ahead atomic.Int64
 	began := time.Now()
-	cfg := coordinator.Config{Logger: slog.Default(), Now: func() int64 { return time.Since(began).Milliseconds() + ahead.Load() }}
+	cfg := coordinator.Config{Addons: fullnode.Addons{}, Logger: slog.Default(), Now: func() int64 { return time.Since(began).Milliseconds() + ahead.Load() }}
 	flags := flag.NewFlagSet(withClock, flag.ExitOnError)
 	for name, into := range map[string]*string{"data": &cfg.Dir, "name": (*string)(&cfg.Name), "listen": &cfg.Listen, "raft": &cfg.Raft, "join": &cfg.Join} {
 		flags.StringVar(into, name, "", "")

@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/members"
@@ -254,7 +255,7 @@ func TestSickNodeWithAStuckViewFailsHealthzAndEnds(t *testing.T) {
 	defer log.Close()
 	node, err := coordinator.Open(t.Context(), coordinator.Config{
 		Dir: t.TempDir(), Listen: fmt.Sprint("127.0.0.1:", ports[0]), Raft: fmt.Sprint("127.0.0.1:", ports[1]),
-		Bootstrap: &members.Bootstrap{Anyone: true}, Logger: slog.New(slog.NewTextHandler(log, nil)),
+		Bootstrap: &members.Bootstrap{Anyone: true}, Addons: fullnode.Addons{}, Logger: slog.New(slog.NewTextHandler(log, nil)),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -114,3 +114,13 @@ func SendFile(w http.ResponseWriter, r *http.Request, file io.ReadSeeker) {
 	w.Header().Set("Content-Disposition", "attachment")
 	http.ServeContent(w, r, "", time.Time{}, file)
 }
+
+// Stream returns a writer for a response that may be slow, but must not stall.
+func Stream(w http.ResponseWriter) io.Writer { return stream{w} }
+
+type stream struct{ w http.ResponseWriter }
+
+func (s stream) Write(p []byte) (int, error) {
+	_ = http.NewResponseController(s.w).SetWriteDeadline(time.Now().Add(StallTimeout)) // connections in tests have no deadlines
+	return s.w.Write(p)
+}

@@ -9,15 +9,15 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/addons/s3"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/segments"
 )
 
 // Bucket is where a cluster that uses an S3 server keeps its blobs: all public ones, and large outputs. Small outputs
 // stay in the nodes' segments: each of them would be a request.
-type Bucket struct{ Public, Outputs *s3.Store }
+type Bucket struct{ Public, Outputs storage.BucketStore }
 
 // InBucket reports whether a blob is in the bucket of a cluster that has one.
 func InBucket(area blobs.Area, size int64) bool {
@@ -45,8 +45,8 @@ func (d *Disk) openBucket(ctx context.Context) (*Bucket, error) {
 		return nil, err
 	}
 	now := ""
-	if d.cfg.S3 != nil {
-		now = d.cfg.S3.Name()
+	if d.cfg.Bucket != nil {
+		now = d.cfg.Bucket.Name()
 	}
 	switch {
 	case before == now:
@@ -64,14 +64,12 @@ func (d *Disk) openBucket(ctx context.Context) (*Bucket, error) {
 			return nil, err
 		}
 	}
-	if d.cfg.S3 == nil {
+	if d.cfg.Bucket == nil {
 		return nil, nil
 	}
-	open := func(area blobs.Area) (*s3.Store, error) {
-		cfg := *d.cfg.S3
+	open := func(area blobs.Area) (storage.BucketStore, error) {
 		// Clusters that share a bucket do not share blobs.
-		cfg.Prefix = strings.TrimPrefix(cfg.Prefix+"/"+d.cfg.Cluster.String()+"/"+string(area), "/")
-		return s3.New(cfg)
+		return d.cfg.Bucket.Open(d.cfg.Cluster.String() + "/" + string(area))
 	}
 	public, err := open(blobs.Public)
 	if err != nil {

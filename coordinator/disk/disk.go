@@ -18,7 +18,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/s3"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/collect"
 	"github.com/sheafgrid/sheaf/coordinator/internal/diskwatch"
@@ -40,7 +39,7 @@ type Config struct {
 	Quota   int64          // bytes for each of its stores; 0: no limit
 	Reserve int64          // bytes of the disk that blobs leave free
 	Scrub   int64          // bytes a second that the search for damage reads; 0: none
-	S3      *s3.Config     // the bucket; nil: none
+	Bucket  storage.Bucket // may be nil
 	Cluster task.ClusterID // whose blobs are in the bucket
 	Logger  *slog.Logger
 }
@@ -225,7 +224,7 @@ func (d *Disk) View(ctx context.Context) (protocol.StorageView, error) {
 	v.Public = protocol.UsageView(public)
 	v.Outputs = protocol.UsageView{Blobs: outputs.Blobs + small.Blobs, Bytes: outputs.Bytes + small.Bytes, Quota: outputs.Quota + small.Quota}
 	if d.Bucket != nil {
-		v.Bucket = d.cfg.S3.Name()
+		v.Bucket = d.cfg.Bucket.Name()
 	}
 	v.Scrub = d.scrub.Report()
 	return v, nil

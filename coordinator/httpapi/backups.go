@@ -28,7 +28,7 @@ func (s *Server) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
 	index, frozen := s.Node.Freeze()
 	defer frozen.Release()
 	w.Header().Set("Content-Type", answer.Binary)
-	out := stream{w}
+	out := answer.Stream(w)
 	_, err := out.Write(binary.BigEndian.AppendUint64(nil, index))
 	if err == nil {
 		_, err = frozen.Write(out)
@@ -87,7 +87,7 @@ func (s *Server) serveOperatorBatch(w http.ResponseWriter, r *http.Request) erro
 		return protocol.Refuse(protocol.CodeMalformed, "%v", err)
 	}
 	w.Header().Set("Content-Type", answer.Binary)
-	out := stream{w}
+	out := answer.Stream(w)
 	left := batchBytes
 	for i := 0; i < len(asked) && left > 0; i++ {
 		b, err := s.readAsked(r.Context(), store, asked[i])

@@ -31,7 +31,7 @@ func (s *Server) dispute(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Views.Dispute(r.Context(), task.AttemptID(id), s.reader(r))
+	return s.Views.Dispute(r.Context(), task.AttemptID(id), s.Signer(r))
 }
 
 // serveState sends a checkpoint of an attempt. If the host has not uploaded it yet, the host is asked to.
@@ -44,7 +44,7 @@ func (s *Server) serveState(w http.ResponseWriter, r *http.Request) error {
 	if want.Digest, err = answer.PathDigest(r); err != nil {
 		return err
 	}
-	if !s.Views.Settles(s.reader(r), want.Attempt) {
+	if !s.Views.Settles(s.Signer(r), want.Attempt) {
 		if err := s.operatorOnly(r, protocol.RoleModerator); err != nil {
 			return err
 		}
@@ -101,5 +101,5 @@ func (s *Server) docket(r *http.Request) (_ any, err error) {
 			return nil, protocol.Refuse(protocol.CodeMalformed, "%v", err)
 		}
 	}
-	return s.Views.Docket(scope, s.reader(r))
+	return s.Views.Docket(scope, s.Signer(r))
 }

@@ -20,7 +20,8 @@ import (
 
 	"github.com/google/jsonschema-go/jsonschema"
 
-	"github.com/sheafgrid/sheaf/addons/site"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
+	"github.com/sheafgrid/sheaf/coordinator/addon"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -51,9 +52,12 @@ func TestOpenAPIIsWhatTheCodeSays(t *testing.T) {
 
 // TestOpenAPIHasEveryRoute finds routes that the document leaves out, and those that there are not.
 func TestOpenAPIHasEveryRoute(t *testing.T) {
-	s := New(Config{Site: site.New(site.Config{}).Routes()})
+	routes := New(Config{}).routes()
+	for _, more := range (fullnode.Addons{}).Attach(addon.Core{}).Routes {
+		maps.Copy(routes, more)
+	}
 	mounted := map[string]bool{"GET /v1/storage": true, "GET /metrics": true} // by package coordinator
-	for p := range s.routes() {
+	for p := range routes {
 		p = strings.NewReplacer("{$}", "", "...}", "}").Replace(p)
 		if p == "GET /assets/" {
 			p += "{path}"

@@ -9,8 +9,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// reader returns the key that has signed a GET request, or zero if the signature is missing, invalid or too old.
-func (s *Server) reader(r *http.Request) task.Key {
+// Signer returns the key that has signed a GET request, or zero if the signature is missing, invalid or too old.
+func (s *Server) Signer(r *http.Request) task.Key {
 	key, err := task.ParseKey(r.Header.Get(protocol.HeaderKey))
 	if err != nil {
 		return task.Key{}
@@ -30,9 +30,9 @@ func (s *Server) role(key task.Key) (role protocol.Role) {
 }
 
 // ofOperator restricts a reading, which the leader answers, to operators with the given role.
-func (s *Server) ofOperator(needed protocol.Role, read reading) reading {
+func (s *Server) ofOperator(needed protocol.Role, read answer.Reading) answer.Reading {
 	return func(r *http.Request) (any, error) {
-		switch role := s.role(s.reader(r)); {
+		switch role := s.role(s.Signer(r)); {
 		case role == protocol.RoleNone:
 			return nil, protocol.Refuse(protocol.CodeNotAllowed,
 				"only the cluster's operator may read this; specify an operator key with --account. The initial key is operator.key in the data directory of the node that created the cluster")
@@ -45,7 +45,7 @@ func (s *Server) ofOperator(needed protocol.Role, read reading) reading {
 
 // operatorOnly rejects a request unless an operator with the given role has signed it. It works on followers too.
 func (s *Server) operatorOnly(r *http.Request, needed protocol.Role) error {
-	key := s.reader(r)
+	key := s.Signer(r)
 	switch role := s.role(key); {
 	case role >= needed:
 		return nil

@@ -26,7 +26,7 @@ func (s *Server) serveCluster(w http.ResponseWriter, r *http.Request) error {
 		answer.SendJSON(w, http.StatusServiceUnavailable, map[string]string{"error": protocol.AsError(err).Text})
 		return nil
 	}
-	return asJSON(plain(s.Views.ClusterView))(w, r)
+	return answer.JSON(answer.Plain(s.Views.ClusterView))(w, r)
 }
 
 // serveReady answers load balancers.
@@ -52,7 +52,7 @@ func (s *Server) jobs(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Views.Jobs(s.reader(r), answer.Query(r, "name"), first, before), nil
+	return s.Views.Jobs(s.Signer(r), answer.Query(r, "name"), first, before), nil
 }
 
 // queriedJob returns the job ID in a query parameter, or zero if the parameter is missing.
@@ -86,7 +86,7 @@ func (s *Server) kept(r *http.Request) (_ any, err error) {
 			return nil, protocol.Refuse(protocol.CodeMalformed, "%s: expected a whole number", name)
 		}
 	}
-	return s.Views.Kept(f, s.reader(r)), nil
+	return s.Views.Kept(f, s.Signer(r)), nil
 }
 
 func (s *Server) host(r *http.Request) (any, error) {
@@ -94,7 +94,7 @@ func (s *Server) host(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, protocol.Refuse(protocol.CodeMalformed, "host: %v", err)
 	}
-	return s.Views.Host(key, s.reader(r))
+	return s.Views.Host(key, s.Signer(r))
 }
 
 func (s *Server) quote(r *http.Request) (any, error) {
@@ -104,7 +104,7 @@ func (s *Server) quote(r *http.Request) (any, error) {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, err
 	}
-	return s.Views.Quote(s.reader(r), r.PathValue("project"), credit, memory, uint16(meter)), nil
+	return s.Views.Quote(s.Signer(r), r.PathValue("project"), credit, memory, uint16(meter)), nil
 }
 
 func (s *Server) reach(r *http.Request) (any, error) {
@@ -112,7 +112,7 @@ func (s *Server) reach(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Views.Reach(s.reader(r), r.PathValue("project"), &needs)
+	return s.Views.Reach(s.Signer(r), r.PathValue("project"), &needs)
 }
 
 // programView lists no meters for a project or a program that is not there.

@@ -38,13 +38,13 @@ func (s *Server) level(r *http.Request) (l views.Level, err error) {
 	}
 	var reader task.Key
 	if isSet(r, "accepted") {
-		reader = s.reader(r)
+		reader = s.Signer(r)
 	}
 	return s.Views.Level(r.PathValue("job"), number, reader)
 }
 
 // pageOf adapts a function that returns a page of a level.
-func pageOf[T any](s *Server, read func(context.Context, views.Level) (T, error)) reading {
+func pageOf[T any](s *Server, read func(context.Context, views.Level) (T, error)) answer.Reading {
 	return func(r *http.Request) (any, error) {
 		from, limit, err := pageBounds(r)
 		if err != nil {
@@ -107,5 +107,5 @@ func (s *Server) errata(r *http.Request) (any, error) {
 }
 
 func (s *Server) disagreement(r *http.Request) (any, error) {
-	return s.Views.Disagreement(r.Context(), r.PathValue("job"), s.reader(r))
+	return s.Views.Disagreement(r.Context(), r.PathValue("job"), s.Signer(r))
 }

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"io"
-	"maps"
 	"net/http"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
@@ -33,9 +32,6 @@ func (s *Server) routes() answer.Routes {
 		protocol.PathSnapshot:                      fresh(s.serveSnapshot),
 		protocol.PathStates + "{attempt}/{digest}": fresh(s.serveState),
 
-		protocol.PathAccountStatement + "{account}": fresh(s.serveAccountStatement),
-		protocol.PathLenderStatement:                fresh(s.serveLenderStatement),
-
 		protocol.PathLog + "checkpoint":     fresh(asText(func(*http.Request) ([]byte, error) { return s.Log.Checkpoint() })),
 		protocol.PathLog + "keys/{epoch}":   fresh(asText(s.keyEntry)),
 		protocol.PathSignedPartners:         fresh(asText(s.signedPartners)),
@@ -44,34 +40,31 @@ func (s *Server) routes() answer.Routes {
 
 		protocol.PathBlobs + "{digest}":                s.serveBlob,
 		protocol.PartPattern:                           s.servePart(),
-		protocol.PathBlobs + "{digest}/held":           asJSON(s.held),
+		protocol.PathBlobs + "{digest}/held":           answer.JSON(s.held),
 		protocol.PathOperatorBlobs + "{area}/{digest}": s.serveOperatorBlob,
 
-		protocol.PathCluster:  s.serveCluster,
-		protocol.PathOverview: local(asJSON(plain(s.Views.Overview))),
-		protocol.PathLive:     answer.Always(s.feed.ServeHTTP),
-		protocol.PathNode:     asJSON(plain(func() any { return s.Node.Status().NodeView })),
-		protocol.PathDigest:   asJSON(plain(s.digest)),
-		protocol.PathOpenAPI:  answer.Always(func(w http.ResponseWriter, r *http.Request) { sendJSON(w, r, OpenAPI) }),
-		"/licenses.txt":       asText(func(*http.Request) ([]byte, error) { return []byte(licenses.Text()), nil }),
-		"/healthz":            answer.Always(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }),
-		"/readyz":             answer.Always(s.serveReady),
+		protocol.PathCluster: s.serveCluster,
+		protocol.PathNode:    answer.JSON(answer.Plain(func() any { return s.Node.Status().NodeView })),
+		protocol.PathDigest:  answer.JSON(answer.Plain(s.digest)),
+		protocol.PathOpenAPI: answer.Always(func(w http.ResponseWriter, r *http.Request) { answer.SendCacheable(w, r, OpenAPI) }),
+		"/licenses.txt":      asText(func(*http.Request) ([]byte, error) { return []byte(licenses.Text()), nil }),
+		"/healthz":           answer.Always(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }),
+		"/readyz":            answer.Always(s.serveReady),
 	} {
 		routes["GET "+path] = serve
 	}
 	for path, read := range s.readings() {
-		routes["GET "+path] = fresh(asJSON(read))
+		routes["GET "+path] = fresh(answer.JSON(read))
 	}
-	maps.Copy(routes, s.Site)
 	return routes
 }
 
 // readings returns the JSON routes that the leader answers, by path.
-func (s *Server) readings() map[string]reading {
-	return map[string]reading{
+func (s *Server) readings() map[string]answer.Reading {
+	return map[string]answer.Reading{
 		protocol.PathJobs:       s.jobs,
 		protocol.PathKept:       s.kept,
-		pathJob:                 func(r *http.Request) (any, error) { return s.Views.Status(r.PathValue("job"), s.reader(r)) },
+		pathJob:                 func(r *http.Request) (any, error) { return s.Views.Status(r.PathValue("job"), s.Signer(r)) },
 		pathJob + "/errata":     s.errata,
 		pathLevel + "/results":  pageOf(s, s.Views.Results),
 		pathLevel + "/attempts": pageOf(s, s.Views.Attempts),
@@ -80,7 +73,7 @@ func (s *Server) readings() map[string]reading {
 		pathJob + "/disagreement": s.disagreement,
 		protocol.PathDocket:       s.docket,
 
-		protocol.PathHosts:            func(r *http.Request) (any, error) { return s.Views.Hosts(s.reader(r), isSet(r, "retired")), nil },
+		protocol.PathHosts:            func(r *http.Request) (any, error) { return s.Views.Hosts(s.Signer(r), isSet(r, "retired")), nil },
 		protocol.PathHosts + "/{key}": s.host,
 		protocol.PathProfile:          ofState(s, func(v *state.State) any { return v.Cluster().Profile.Public() }),
 		protocol.PathProjects:         func(r *http.Request) (any, error) { return s.Views.Projects(answer.Query(r, "project")) },
@@ -91,13 +84,7 @@ func (s *Server) readings() map[string]reading {
 		protocol.PathMirrors:          ofState(s, func(v *state.State) any { return append([]protocol.Mirror{}, v.Cluster().Mirrors...) }),
 		protocol.PathConcentration:    ofState(s, func(v *state.State) any { return v.Cluster().Spread }),
 		protocol.PathOperators:        ofState(s, func(v *state.State) any { return v.Cluster().AllOperators() }),
-		protocol.PathDays:             func(r *http.Request) (any, error) { return s.Views.PastDays(r.Context()) },
-		protocol.PathWaits:            plain(s.Views.Waits),
-		protocol.PathPeople:           plain(func() any { return s.Views.Volunteers().PeopleView }),
-		protocol.PathBOINC:            plain(func() any { return protocol.BOINCApplication{List: s.BOINC.ApplicationList()} }),
-
-		protocol.PathLending:        s.lending,
-		protocol.PathLatestBorrowed: s.latestBorrowed,
+		protocol.PathWaits:            answer.Plain(s.Views.Waits),
 
 		protocol.PathQuote + "{project}/{credit}/{memory}/{meter}": s.quote,
 		protocol.PathReach + "{project}":                           s.reach,
@@ -109,8 +96,8 @@ func (s *Server) readings() map[string]reading {
 
 		protocol.PathMembers:    s.ofOperator(protocol.RoleReadOnly, func(r *http.Request) (any, error) { return s.Members.Members(r.Context()) }),
 		protocol.PathPublishers: s.ofOperator(protocol.RoleReadOnly, ofState(s, views.Publishers)),
-		protocol.PathBans:       s.ofOperator(protocol.RoleReadOnly, plain(s.Views.Bans)),
-		protocol.PathUsage:      s.ofOperator(protocol.RoleReadOnly, plain(s.Views.Usage)),
+		protocol.PathBans:       s.ofOperator(protocol.RoleReadOnly, answer.Plain(s.Views.Bans)),
+		protocol.PathUsage:      s.ofOperator(protocol.RoleReadOnly, answer.Plain(s.Views.Usage)),
 		protocol.PathNamed:      s.ofOperator(protocol.RoleReadOnly, func(r *http.Request) (any, error) { return s.Views.Named(answer.Query(r, "name")), nil }),
 		protocol.PathAccounts:   s.ofOperator(protocol.RoleReadOnly, s.roster),
 		protocol.PathMachines:   s.ofOperator(protocol.RoleReadOnly, s.roster),

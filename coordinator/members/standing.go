@@ -33,7 +33,7 @@ type standing struct {
 	CopiedBytes int64       `json:"copied_bytes"`
 	// Digests are those of its state at entries that all nodes choose.
 	Digests []consensus.DigestAt `json:"digests,omitempty"`
-	Vitals  *vitals              `json:"vitals,omitempty"`
+	Vitals  *Vitals              `json:"vitals,omitempty"`
 }
 
 // ownStanding is how this node stands.

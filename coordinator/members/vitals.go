@@ -4,15 +4,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/site/web"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// vitals are what a node tells the others of itself, for its operator. Older programs tell none.
-type vitals struct {
+// Vitals are what a node tells the others of itself, for its operator. Older programs tell none.
+type Vitals struct {
 	Program            string     `json:"program"`
 	Wall               time.Time  `json:"wall"`
 	DiskBytes          int64      `json:"disk_bytes,omitempty"`
@@ -26,8 +24,8 @@ type vitals struct {
 	ahead time.Duration // its clock, of that of the node that asked
 }
 
-func (m *Members) ownVitals() *vitals {
-	v := &vitals{Program: m.cfg.Program, Backup: m.backup.latest()}
+func (m *Members) ownVitals() *Vitals {
+	v := &Vitals{Program: m.cfg.Program, Backup: m.backup.latest()}
 	if _, total, err := fsutil.Space(m.cfg.Dir); m.cfg.Dir != "" && err == nil {
 		v.DiskBytes = int64(total)
 	}
@@ -42,7 +40,7 @@ func (m *Members) ownVitals() *vitals {
 }
 
 // heard takes in the vitals that another node has just sent. It read its clock about half a round trip ago.
-func (m *Members) heard(v *vitals, roundTrip time.Duration) {
+func (m *Members) heard(v *Vitals, roundTrip time.Duration) {
 	if v == nil {
 		return
 	}
@@ -75,8 +73,20 @@ func (m *Members) middleClock(members []state.Member) time.Duration {
 // ClockOffset is how far this node's wall clock is ahead of the median of all coordinators' clocks.
 func (m *Members) ClockOffset() time.Duration { return -m.middleClock(m.everybody()) }
 
+// Sighting is what this node last heard from a coordinator.
+type Sighting struct {
+	state.Member
+	Votes, Answers bool
+	Own            bool        // the coordinator is this node
+	Last           task.Millis // the time since its last answer; negative if it has not answered since this node started
+	Behind         uint64      // how many entries it lags; a brief lag counts as none
+	Vitals         *Vitals     // nil if it sent none; must not be modified
+	DiskFree       int64
+	Clock          time.Duration // how far its clock is ahead of the median
+}
+
 // Seen is every coordinator as this node knows it, without asking now.
-func (m *Members) Seen() (all []web.Member) {
+func (m *Members) Seen() (all []Sighting) {
 	servers, _ := m.node.Servers() // nil: none has a vote that this node knows of
 	members := m.everybody()
 	middle := m.middleClock(members)
@@ -85,9 +95,12 @@ func (m *Members) Seen() (all []web.Member) {
 		if own {
 			last = m.own.Get(time.Second, func() lastAnswer { return lastAnswer{standing: m.ownStanding(), at: time.Now()} })
 		}
-		v := web.Member{
-			Member: protocol.Member{Node: p.Node, URL: p.URL}, Joining: p.Joining, Leaving: p.Leaving,
-			Votes: servers[p.Node].Voter, Own: own, Answers: last.counts(), Last: -1, Vitals: last.standing.shown(middle),
+		v := Sighting{
+			Member: p, Votes: servers[p.Node].Voter, Own: own, Answers: last.counts(), Last: -1,
+			Vitals: last.standing.Vitals, DiskFree: last.standing.DiskFree,
+		}
+		if v.Vitals != nil {
+			v.Clock = v.Vitals.ahead - middle
 		}
 		if !last.at.IsZero() {
 			v.Last = task.Millis(time.Since(last.at).Milliseconds())
@@ -98,16 +111,4 @@ func (m *Members) Seen() (all []web.Member) {
 		all = append(all, v)
 	}
 	return all
-}
-
-// shown are a node's vitals as the page has them; nil: it told none.
-func (s *standing) shown(middleClock time.Duration) *web.Vitals {
-	v := s.Vitals
-	if v == nil {
-		return nil
-	}
-	return &web.Vitals{
-		Program: v.Program, DiskFree: s.DiskFree, DiskBytes: v.DiskBytes, Clock: v.ahead - middleClock,
-		NotReady: v.NotReady, CertificateEnd: v.CertificateEnd, CertificateDue: v.CertificateDue,
-	}
 }

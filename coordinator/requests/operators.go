@@ -36,7 +36,10 @@ func (c *checker) serveBOINC(p *protocol.BOINCApplication) (state.Command, error
 	if !c.admin { // before any program is read
 		return nil, protocol.Refuse(protocol.CodeNotAllowed, "only an admin may turn BOINC on; give an admin's key with --account")
 	}
-	programs, err := c.BOINC.CheckApplication(c.ctx, p)
+	if c.Checks.BOINC == nil {
+		return nil, unsupported("BOINC")
+	}
+	programs, err := c.Checks.BOINC(c.ctx, p)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/sheafgrid/sheaf/addons/site/picture"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -20,7 +19,7 @@ func (c *checker) setProfile(p *protocol.SetProfile) (state.Command, error) {
 	}
 	err := cmp.Or(tidyLine("name", p.Name, protocol.MaxNameLength), tidyLine("institution", p.Institution, protocol.MaxTitleLength), tidyContact(p.Contact))
 	if err == nil && len(p.Logo) > 0 {
-		err = invalid(picture.Check(p.Logo))
+		err = c.checkPicture(p.Logo)
 	}
 	return &state.SetProfile{Request: c.q, Change: *p}, err
 }
@@ -70,7 +69,7 @@ func (c *checker) setPicture(p *protocol.SetPicture) (state.Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	return command, invalid(picture.Check(p.Picture))
+	return command, c.checkPicture(p.Picture)
 }
 
 // maxForGuests is the number of project pictures, or of project profiles, at which guests can add no more. Accounts

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/coordinator/lru"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/sandbox/native"
@@ -92,7 +91,7 @@ func (c *checker) checkProgram(what string, digest task.Digest, meter uint16, me
 	var pages uint32
 	switch {
 	case task.PlatformOf(meter).Native():
-		err = checkNative(program, meter)
+		err = c.checkNative(program, meter)
 	case wasm.Large(meter): // the caller may time out first; its retry then finds the result in the cache
 		pages, err = c.Inspect(context.WithoutCancel(c.ctx), program, meter, memory)
 	default:
@@ -120,10 +119,10 @@ func InspectHere(_ context.Context, module []byte, meter uint16, memory uint64) 
 	return info.Memory.Min, err
 }
 
-func checkNative(program []byte, meter uint16) error {
+func (c *checker) checkNative(program []byte, meter uint16) error {
 	meterOf := native.Meter
 	if task.IsImage(meter) {
-		meterOf = image.Meter
+		meterOf = c.imageMeter
 	}
 	is, err := meterOf(program)
 	if err != nil || is == meter {

@@ -48,12 +48,6 @@ type Store interface {
 	Keep(ctx context.Context, digests ...task.Digest) error
 }
 
-// BOINC is the gateway for BOINC clients.
-type BOINC interface {
-	// CheckApplication returns the programs of a list, or why it cannot replace the current list.
-	CheckApplication(ctx context.Context, p *protocol.BOINCApplication) ([]task.Digest, error)
-}
-
 // Config holds the dependencies of a Server.
 type Config struct {
 	Cluster  task.ClusterID
@@ -63,7 +57,7 @@ type Config struct {
 	Public   Store
 	Archive  *archive.Archive
 	LogKey   func() (string, error)
-	BOINC    BOINC // may be set after New, but before the first request
+	Checks   Checks // may be set after New, but before the first request
 	Forward  *forward.Forwarder
 	Patience time.Duration // how long exchanges may wait before new ones are rejected
 	Inspect  Inspect       // nil means InspectHere

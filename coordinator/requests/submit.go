@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/internal/wasm"
@@ -176,7 +175,7 @@ func (j *submission) checkImage() error {
 	if err != nil {
 		return err
 	}
-	if m, err := image.Decode(text); err != nil || !reflect.DeepEqual(m.Needs(), j.spec.Image) {
+	if m, err := j.decodeImage(text); err != nil || !reflect.DeepEqual(m.Needs(), j.spec.Image) {
 		return protocol.Refuse(protocol.CodeInvalid, "image %s: the job's layers do not match the image manifest", j.spec.Program.Short())
 	}
 	return nil

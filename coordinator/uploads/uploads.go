@@ -37,21 +37,13 @@ type Store interface {
 	Put(ctx context.Context, digest task.Digest, size int64, r io.Reader) error
 }
 
-// Direct is a store that clients access themselves, through signed URLs. Accept verifies an upload before it counts.
-type Direct interface {
-	DownloadURL(ctx context.Context, digest task.Digest) (string, error)
-	UploadURL(ctx context.Context, id string) (string, error)
-	Accept(ctx context.Context, id string, digest task.Digest, size int64) error
-	MaxDirect() int64
-}
-
 // MinDirect is the smallest blob for which a second connection, to a Direct store, is worthwhile.
 const MinDirect = 1 << 20
 
 // Area is a destination for uploads.
 type Area struct {
 	Store  Store
-	Direct Direct // may be nil
+	Direct storage.Direct // may be nil
 }
 
 // Config holds the dependencies of a Server.

@@ -11,8 +11,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// eachKind calls fn for each kind of active host. It takes a new view for each perView kinds.
-func (s *Reader) eachKind(fn func(*state.HostKind)) {
+// EachKind calls fn for each kind of active host. It takes a new view for each perView kinds.
+func (s *Reader) EachKind(fn func(*state.HostKind)) {
 	for at, more := 0, true; more; {
 		s.Node.View(func(v *state.State) {
 			kinds := v.Registry.HostKinds()
@@ -87,7 +87,7 @@ func (s *Reader) Census() *Census {
 func (s *Reader) count(hosts int) *Census {
 	c := &Census{hosts: hosts}
 	var offers []offer
-	s.eachKind(func(k *state.HostKind) {
+	s.EachKind(func(k *state.HostKind) {
 		c.offers = append(c.offers, cmp.Or(k.Memory, unsaid))
 		for _, account := range k.SomeAccounts(task.MaxReplicate) {
 			offers = append(offers, offer{voters.Voter{Account: account}, k.Class, k.Memory})

@@ -38,7 +38,7 @@ func withChains(v *state.State, jobs []protocol.JobView, most int, wanted func(*
 		switch {
 		case !wanted(v.Chains.At(n - 1)):
 		case len(all) < len(jobs)+most:
-			all = append(all, chainRow(v, n-1))
+			all = append(all, ChainRow(v, n-1))
 		default:
 			more++
 		}
@@ -47,8 +47,8 @@ func withChains(v *state.State, jobs []protocol.JobView, most int, wanted func(*
 	return all[:min(len(all), most)], more + max(0, len(all)-most)
 }
 
-// chainRow returns a chain's summary. Its cost does not grow with the number of steps and rounds.
-func chainRow(v *state.State, n state.ChainNumber) protocol.JobView {
+// ChainRow returns a chain's summary. Its cost does not grow with the number of steps and rounds.
+func ChainRow(v *state.State, n state.ChainNumber) protocol.JobView {
 	c := v.Chains.At(n)
 	out := protocol.JobView{
 		Job: c.ID, Name: c.Name, Project: v.Project(c.Project).Name, Publisher: v.Account(c.Account).Key, Class: v.Shares.ClassOf(c.Project),
@@ -69,7 +69,7 @@ func chainRow(v *state.State, n state.ChainNumber) protocol.JobView {
 
 // chainView returns everything that the reader may see of a chain.
 func chainView(v *state.State, n state.ChainNumber, reader task.Key, there *Census) protocol.JobView {
-	out := chainRow(v, n)
+	out := ChainRow(v, n)
 	out.Salt = v.Chains.At(n).Refereeing.SaltBytes()
 	out.Reason = visibleReason(v, v.Chains.At(n).Reason, out.Publisher, reader)
 	addRetention(v, &out, reader)

@@ -1,7 +1,6 @@
 package views
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -49,11 +48,11 @@ func (s *Reader) shownHosts(reader task.Key, retired bool) (ids []task.HostID) {
 	})
 	switch {
 	case !operator:
-		scan(s, (*state.Registry).ListedAccounts, addAccount)
+		Scan(s, (*state.Registry).ListedAccounts, addAccount)
 	case retired:
-		scan(s, (*state.Registry).AllHosts, add)
+		Scan(s, (*state.Registry).AllHosts, add)
 	default:
-		scan(s, (*state.Registry).ActiveHosts, add)
+		Scan(s, (*state.Registry).ActiveHosts, add)
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
@@ -71,7 +70,7 @@ func confides(v *state.State, h *state.Host, reader task.Key) bool {
 // hostFor returns as much of a machine as the reader may see.
 func hostFor(v *state.State, id task.HostID, reader task.Key) protocol.HostView {
 	h := v.Host(id)
-	one := hostView(v, id)
+	one := HostDetails(v, id)
 	if !shows(v, h, reader) {
 		return protocol.HostView{Host: h.Key, Valid: one.Valid, Wrong: one.Wrong, Credit: one.Credit}
 	}
@@ -81,7 +80,8 @@ func hostFor(v *state.State, id task.HostID, reader task.Key) protocol.HostView 
 	return one
 }
 
-func hostView(v *state.State, id task.HostID) protocol.HostView {
+// HostDetails returns everything about a machine, including what the public must not see.
+func HostDetails(v *state.State, id task.HostID) protocol.HostView {
 	h := v.Host(id)
 	referee := ""
 	if h.Referee != 0 {
@@ -104,17 +104,4 @@ func (s *Reader) Host(key, reader task.Key) (one protocol.HostView, err error) {
 		one = hostFor(v, id, reader)
 	})
 	return one, err
-}
-
-const maxErringShown = 20 // machines with wrong results, on the operator's page
-
-// ErringHosts returns the active machines with the most wrong results among the final ones. It is for operators only.
-func (s *Reader) ErringHosts() (hosts []protocol.HostView) {
-	scan(s, (*state.Registry).ActiveHosts, func(v *state.State, id task.HostID, h *state.Host) {
-		if h.Wrong > 0 {
-			hosts = append(hosts, hostView(v, id))
-		}
-	})
-	slices.SortStableFunc(hosts, func(a, b protocol.HostView) int { return cmp.Compare(b.Wrong, a.Wrong) })
-	return slices.Clone(hosts[:min(len(hosts), maxErringShown)])
 }

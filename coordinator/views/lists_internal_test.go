@@ -139,7 +139,6 @@ func TestReadingsDoNotScanHosts(t *testing.T) {
 		s.Node = node
 		allocations = testing.AllocsPerRun(1, func() {
 			s.count(hosts)
-			s.everybody()
 			s.shownHosts(task.Key{}, false)
 		})
 		return node.views, allocations
@@ -171,12 +170,6 @@ func TestRetiredHostsLeaveTheLists(t *testing.T) {
 	}
 	if got, err := s.Host(gone, task.Key{}); err != nil || !got.Retired {
 		t.Errorf("a retired host is shown as %+v", got)
-	}
-	if got, want := fleet(l.State, l.Now()), (protocol.FleetView{Machines: hosts, Retired: hosts - 1, Active: 1}); got != want {
-		t.Errorf("the fleet is %+v, want %+v", got, want)
-	}
-	if p := s.everybody(); len(p.Accounts) != hosts-1 || p.Unlisted != 0 || len(p.Systems) != 1 || p.Systems[0].Machines != 1 {
-		t.Errorf("%d accounts are listed, %d are not, and their systems are %+v", len(p.Accounts), p.Unlisted, p.Systems)
 	}
 	if got := len(s.Census().accounts); got != 1 {
 		t.Errorf("jobs count on %d accounts, want 1", got)

@@ -24,10 +24,10 @@ func Publishers(v *state.State) protocol.PublishersView {
 
 // parties calls fn for each account and each host, with its last ban.
 func (s *Reader) parties(fn func(protocol.PartyView, *state.Ban)) {
-	scan(s, (*state.Registry).AllAccounts, func(_ *state.State, _ task.AccountID, a *state.Account) {
+	Scan(s, (*state.Registry).AllAccounts, func(_ *state.State, _ task.AccountID, a *state.Account) {
 		fn(protocol.PartyView{Key: a.Key, Name: a.Name}, a.Ban)
 	})
-	scan(s, (*state.Registry).AllHosts, func(v *state.State, _ task.HostID, h *state.Host) {
+	Scan(s, (*state.Registry).AllHosts, func(v *state.State, _ task.HostID, h *state.Host) {
 		fn(protocol.PartyView{Key: h.Key, Name: h.Name, Account: v.Account(h.Account).Key}, h.Ban)
 	})
 }
@@ -80,7 +80,7 @@ func (s *Reader) Machines(from task.HostID, retired bool) protocol.MachinesPage 
 	}
 	next := scanPage(s, list, from, func(v *state.State, id task.HostID, h *state.Host) {
 		page = append(page, protocol.MachineView{
-			HostView: hostView(v, id), AccountKey: v.Account(h.Account).Key, Client: h.Facts.Client,
+			HostView: HostDetails(v, id), AccountKey: v.Account(h.Account).Key, Client: h.Facts.Client,
 			Outdated: h.Facts.Outdated(v.Cluster().MinClient), Banned: v.Registry.HostBanned(h, now) != nil,
 		})
 	})

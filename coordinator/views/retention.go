@@ -102,7 +102,7 @@ func keptRow(v *state.State, h state.Holding, reader task.Key) protocol.JobView 
 	if !h.IsChain {
 		return jobRow(v, h.Job, reader)
 	}
-	out := chainRow(v, h.Chain)
+	out := ChainRow(v, h.Chain)
 	addRetention(v, &out, reader)
 	out.Stored = stored(v, h)
 	return out

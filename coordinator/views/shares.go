@@ -73,7 +73,7 @@ func classWait(v *state.State, class charter.Class, now task.Millis) protocol.Cl
 	return protocol.ClassWait{Class: class, Waiting: v.Shares.ClassWaits()[class], Wait: v.Shares.Forecast(class, now), Forecasts: seen.Given, Held: seen.Held}
 }
 
-const seenWithin = hour // how recently a machine must have called to count in a quote
+const seenWithin task.Millis = 60 * 60 * 1000 // how recently a machine must have called to count in a quote
 
 // Quote returns the class, share and forecasts that a job would get if the reader submitted it now.
 func (s *Reader) Quote(reader task.Key, project string, credit, memory uint64, meter uint16) (out protocol.QuoteView) {
@@ -100,7 +100,7 @@ func (s *Reader) Quote(reader task.Key, project string, credit, memory uint64, m
 // For a native program that is not pinned, only the largest class of CPUs counts.
 func (s *Reader) able(memory uint64, meter uint16, since task.Millis) (most, votes int, cores uint64) {
 	accounts := map[task.Class]*voters.Set{}
-	scan(s, (*state.Registry).ActiveHosts, func(v *state.State, _ task.HostID, h *state.Host) {
+	Scan(s, (*state.Registry).ActiveHosts, func(v *state.State, _ task.HostID, h *state.Host) {
 		if !h.Computes() || h.Closed || h.Seen <= since {
 			return
 		}

@@ -1,5 +1,5 @@
-// Package views builds everything that the JSON API and the website show from a coordinator's state, archive and
-// public log. It decides what each reader may see (T3). A reader is identified by a key that the caller has verified;
+// Package views builds what the JSON API shows from a coordinator's state and archive.
+// It decides what each reader may see (T3). A reader is identified by a key that the caller has verified;
 // the zero key stands for the public.
 //
 // Functions that take a *state.State run inside the caller's view of the state, and never block. The methods of Reader
@@ -7,7 +7,6 @@
 package views
 
 import (
-	"context"
 	"iter"
 	"time"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/reach"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/pace"
-	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -35,12 +33,6 @@ type Dispatcher interface {
 	TooLong() map[task.StageID]task.Millis // returns the task durations of the stages that batch hosts lack the time for
 }
 
-// Log is the public log.
-type Log interface {
-	// Bundle returns the entries of a bundle, which may still be incomplete.
-	Bundle(ctx context.Context, number uint64) (entries [][]byte, err error)
-}
-
 // Reader builds the views that need more than one look at the state, and caches the expensive ones. Set the exported
 // fields before first use. It is safe for concurrent use.
 type Reader struct {
@@ -51,14 +43,8 @@ type Reader struct {
 	Dispatch    Dispatcher
 	Fleet       *reach.Fleet
 	Archive     *archive.Archive
-	Log         Log
 
-	latest  pace.Cached[protocol.OverviewView]
-	people  pace.Cached[Volunteers]
-	lending pace.Cached[protocol.LendingView]
 	counted pace.Cached[*Census]
-	days    days
-	hours   hours
 }
 
 // FreshFor is how long a cached view is reused.
@@ -85,8 +71,8 @@ func scanPage[ID ~uint32, R any](s *Reader, list records[ID, R], from ID, fn fun
 	return next
 }
 
-// scan calls fn for every record of a list, a page at a time.
-func scan[ID ~uint32, R any](s *Reader, list records[ID, R], fn func(*state.State, ID, R)) {
+// Scan calls fn for every record of a list, a page at a time.
+func Scan[ID ~uint32, R any](s *Reader, list records[ID, R], fn func(*state.State, ID, R)) {
 	for next := ID(1); next != 0; {
 		next = scanPage(s, list, next, fn)
 	}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	areas "github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
@@ -196,7 +197,7 @@ func (c *Cluster) Start(n *Node) {
 			Wall: func() time.Time { return time.UnixMilli(c.now(n)) }, Logger: logger().With("node", n.Name),
 		},
 		Raft: n.raft, Public: n.kept.Public, Outputs: n.kept.Outputs, Collect: n.kept, Timing: consensus.TimingLAN(), Trailing: c.Net.trailing(),
-		Now: func() int64 { return c.now(n) },
+		Now: func() int64 { return c.now(n) }, Addons: fullnode.Addons{},
 	}
 	if b := c.bucket; b != nil {
 		parts.Public, parts.Outputs, parts.Collect, parts.Bucket = b.Public, b.Outputs, nil, b

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/commons/loans"
 	"github.com/sheafgrid/sheaf/addons/commons/statement"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/remote"
@@ -42,11 +43,11 @@ func TestBothClustersAccountForALoan(t *testing.T) {
 		south := coordinatortest.NewNamed(t, "south", 1)
 		defer south.Stop()
 		home := coordinatortest.NewOf(t, 1, func(p *coordinator.Parts) {
-			p.DialPartner = func(address string, _ remote.Network) (loans.Partner, error) {
+			p.Addons = fullnode.Addons{DialPartner: func(address string, _ remote.Network) (loans.Partner, error) {
 				return remote.Open(remote.Config{
 					URLs: []string{address}, PlainHTTP: true, Transport: coordinatortest.Internet(south), Random: remote.NewRandom(), Logger: slog.New(slog.DiscardHandler),
 				})
-			}
+			}}
 		})
 		defer home.Stop()
 		home.NewHost(1, honest)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/site/download"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -46,7 +47,7 @@ func TestSiteInABrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer offer.Close()
-	c := coordinatortest.NewOf(t, 3, func(p *coordinator.Parts) { p.Downloads = offer })
+	c := coordinatortest.NewOf(t, 3, func(p *coordinator.Parts) { p.Addons = fullnode.Addons{Downloads: offer} })
 	defer c.Stop()
 	describe := func(p *coordinatortest.Publisher, text string) {
 		p.Do(protocol.PurposeCreateProject, protocol.CreateProject{Name: p.Project, Description: text})

@@ -132,7 +132,7 @@ func (s *Server) ownerOf(accountKey string) (owner, error) {
 
 // findAccount is the first step of each log-in and sign-up, and counts as one.
 func (s *Server) findAccount(r *http.Request, c credentials) (o owner, found bool, err error) {
-	if err := takeBoth(&s.limits.loginsFrom, s.cfg.Network(r), &s.limits.logins); err != nil {
+	if err := takeBoth(&s.limits.loginsFrom, s.cfg.Forward.Network(r), &s.limits.logins); err != nil {
 		return o, false, err
 	}
 	s.cfg.Node.View(func(st *state.State) {
@@ -223,7 +223,7 @@ func (s *Server) newAccount(r *http.Request, q signUp) (o owner, existed bool, e
 	if !invited {
 		return o, false, deny(errorNoCreation, "A new account needs a valid invitation code. Ask the operators for it, and enter it at %s%s", s.cfg.URL, pathSignUp)
 	}
-	if err := takeBoth(&s.limits.signUpsFrom, s.cfg.Network(r), &s.limits.signUps); err != nil {
+	if err := takeBoth(&s.limits.signUpsFrom, s.cfg.Forward.Network(r), &s.limits.signUps); err != nil {
 		return o, false, err
 	}
 	if c.Login, err = s.seal(r.Context(), a, q.emailHash(), q.password); err != nil {

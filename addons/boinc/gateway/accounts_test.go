@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
@@ -30,7 +31,7 @@ type site struct {
 
 func withSite(t *testing.T, nodes int, story func(s site)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.NewOf(t, nodes, func(p *coordinator.Parts) { p.BOINC = &gateway.Config{} })
+		c := coordinatortest.NewOf(t, nodes, func(p *coordinator.Parts) { p.Addons = fullnode.Addons{BOINC: &gateway.Config{}} })
 		defer c.Stop()
 		c.WaitFor("version 2", func() (raised bool) {
 			c.Leader().Node.View(func(st *state.State) { raised = st.Version() >= 2 })

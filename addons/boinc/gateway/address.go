@@ -3,10 +3,15 @@ package gateway
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/coordinator/front"
+	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // ErrCertificate says that a coordinator has no certificate that BOINC clients trust.
@@ -37,6 +42,29 @@ func CheckMembers(members []protocol.Member) error {
 		if err := CheckAddress(m.URL); err != nil {
 			return fmt.Errorf("coordinator %s: %w", m.Node, err)
 		}
+	}
+	return nil
+}
+
+// CheckFront refuses an address or a certificate that BOINC clients could not use safely.
+func CheckFront(c front.Config) error {
+	if c.Kind == front.Own {
+		installed := front.Installed(c.Dir)
+		if !fsutil.Exists(installed) {
+			return ErrCertificate
+		}
+		c.Kind, c.Cert, c.Key = front.Files, installed, installed
+	}
+	host := c.Address.Hostname()
+	if members.Loopback(net.JoinHostPort(host, "1")) {
+		c.Address.Pin = task.Digest{}
+		return CheckAddress(c.Address.String())
+	}
+	if err := CheckAddress(c.Address.String()); err != nil || c.Kind != front.Files {
+		return err
+	}
+	if err := front.Trusted(c.Cert, c.Key, host, c.Now()); err != nil {
+		return fmt.Errorf("%w. %w", err, ErrCertificate)
 	}
 	return nil
 }

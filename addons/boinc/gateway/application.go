@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/formats"
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -64,12 +65,16 @@ func (s *Server) publishedProgram(name string) (task.Digest, bool) {
 	return task.Digest{}, false
 }
 
-// ApplicationList returns the list of the application that is served, or "".
-func (s *Server) ApplicationList() string {
+// APIRoutes returns the gateway's part of the JSON API, which is available even while BOINC is off.
+func (s *Server) APIRoutes() answer.Routes {
+	return answer.Routes{"GET " + protocol.PathBOINC: s.cfg.Forward.Fresh(answer.JSON(answer.Plain(s.applicationView)))}
+}
+
+func (s *Server) applicationView() (v protocol.BOINCApplication) {
 	if a := s.application(); a != nil {
-		return string(a.List())
+		v.List = string(a.List())
 	}
-	return ""
+	return v
 }
 
 // CheckApplication returns the programs of a list, or why attached clients could not use it.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/formats"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 )
@@ -34,5 +35,5 @@ func TestANewVersionNeedsNoRestart(t *testing.T) {
 			p.t.Fatal(err)
 		}
 		offers("101")
-	}, func(p *coordinator.Parts) { p.BOINC.Folder = dir })
+	}, func(p *coordinator.Parts) { p.Addons.(fullnode.Addons).BOINC.Folder = dir })
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/examples"
@@ -55,7 +56,7 @@ func withProject(t *testing.T, nodes int, story func(p project), changes ...func
 	module := must(fs.ReadFile(examples.Files(), "primes/count.wasm"))
 	synctest.Test(t, func(t *testing.T) {
 		c := coordinatortest.NewOf(t, nodes, func(p *coordinator.Parts) {
-			p.BOINC = &gateway.Config{Application: signed}
+			p.Addons = fullnode.Addons{BOINC: &gateway.Config{Application: signed}}
 			for _, change := range changes {
 				change(p)
 			}

@@ -8,38 +8,25 @@
 package gateway
 
 import (
-	"log/slog"
 	"net/http"
-	"net/netip"
 	"strings"
 	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/addons/site/web"
-	"github.com/sheafgrid/sheaf/coordinator/blobs"
-	"github.com/sheafgrid/sheaf/coordinator/consensus"
+	"github.com/sheafgrid/sheaf/coordinator/addon"
 	"github.com/sheafgrid/sheaf/coordinator/lru"
-	"github.com/sheafgrid/sheaf/coordinator/requests"
-	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // Config is what a Server is made of.
 type Config struct {
-	Cluster     task.ClusterID
-	URL         string // at which clients reach this node
-	Node        *consensus.Node
-	API         http.Handler // answers all requests that are not BOINC's
-	Requests    *requests.Server
-	Uploads     *uploads.Server
-	Network     func(*http.Request) netip.Prefix
+	addon.Core
 	SendPage    func(w http.ResponseWriter, status int, page func(web.Top) web.Page)
-	Public      blobs.Part
 	Application *formats.Application // served unless the cluster has its own; may be nil
 	Folder      string               // that Application was read from; what is signed there later takes its place. "": it stays
 	OnDemand    bool                 // BOINC clients are served only once the cluster has an application
-	Logger      *slog.Logger
 }
 
 const maxCached = 1 << 16 // values in each cache of what takes long to compute and never changes

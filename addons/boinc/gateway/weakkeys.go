@@ -68,7 +68,7 @@ type hostToken state.BoincHash
 
 // enrolWeak always creates a new host. It ignores the host_cpid, which other projects know and strangers could guess.
 func (s *Server) enrolWeak(r *http.Request, c *contact) error {
-	err := takeBoth(&s.limits.weakHostsFrom, s.cfg.Network(r), &s.limits.weakHosts)
+	err := takeBoth(&s.limits.weakHostsFrom, s.cfg.Forward.Network(r), &s.limits.weakHosts)
 	if err != nil {
 		return errTooManyHosts
 	}

@@ -1,5 +1,7 @@
-// Package loans runs on a lender's leader. It reads from each partner's public log what this cluster's machines have
-// given there, and records that figure, or the reason for rejecting it, in the state.
+// Package loans accounts for the machines that clusters lend to each other.
+//
+// A Watcher runs on a lender's leader. It reads from each partner's public log what this cluster's machines have given
+// there, and records that figure, or the reason for rejecting it, in the state. A Server publishes the figures.
 package loans
 
 import (

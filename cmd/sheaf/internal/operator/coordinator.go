@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"net/netip"
 	"strings"
@@ -12,10 +11,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
-	"github.com/sheafgrid/sheaf/addons/site/download"
+	"github.com/sheafgrid/sheaf/addons/commons/grids"
+	"github.com/sheafgrid/sheaf/addons/commons/loans"
+	"github.com/sheafgrid/sheaf/addons/s3"
+	"github.com/sheafgrid/sheaf/addons/site"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
@@ -48,15 +50,14 @@ type CoordinatorCommand struct {
 	CopyRate   cli.Size       `help:"How much data this node may copy per second when coordinators join or leave, in MiB or with a unit. 0 means no limit. Default: ${default}." default:"100" placeholder:"SIZE"`
 	Timing     string         `help:"Latency between the coordinators: lan for a few milliseconds, wan for up to 300 ms. Use the same value on all of them. Default: ${default}." default:"lan" enum:"lan,wan"`
 	Reserve    cli.Size       `help:"Disk space that uploads must leave free, in MiB or with a unit, such as 2GiB. Default: 1GiB." default:"1024" placeholder:"SIZE"`
-	S3         s3Flags        `embed:"" prefix:"s3-"`
+	S3         s3.Flags       `embed:"" prefix:"s3-"`
 	Scrub      cli.Size       `help:"How much stored data is checked for damage per second, in MiB or with a unit. 0 turns this off. Default: 4 MiB." default:"4" placeholder:"SIZE"`
 	Most       int            `help:"Maximum number of client connections. Beyond that, the longest-idle connections are closed. Default: ${default}." name:"max-connections" default:"8192" placeholder:"N"`
 	PerAddress int            `help:"Maximum connections per IP address (per /64 network for IPv6). Use 0 (no limit) behind a proxy on another machine. Default: ${default}." name:"max-connections-per-address" default:"512" placeholder:"N"`
 	Shared     []netip.Prefix `help:"Networks that many people share, such as a university's. Machines in them may check each other's results. Private networks always count as shared." name:"shared-network" placeholder:"CIDR"`
-	Power      []string       `help:"Source of carbon intensity data for a region, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for low-carbon hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none"`
-	Release    string         `help:"Release directory whose programs and packages are offered on the /give page, or off to offer nothing. Default: offer this program." placeholder:"DIR"`
-	BOINC      bool           `help:"Serve BOINC clients from a signed directory on this machine. Not needed once you have run: sheaf operator boinc enable." name:"boinc"`
-	Signed     string         `help:"With --boinc: the directory created by sheaf operator boinc sign, if not the default." name:"boinc-application" default:"${dataHome}/boinc" type:"path" placeholder:"DIR"`
+	Power      grids.Flags    `embed:""`
+	Site       site.Flags     `embed:""`
+	Gateway    gateway.Flags  `embed:""`
 	Verbose    bool           `help:"Also log Raft activity." short:"v"`
 }
 
@@ -80,7 +81,7 @@ func (c *CoordinatorCommand) run(a *app) error {
 	cfg := coordinator.Config{
 		Dir: c.Data, Listen: c.Listen, Raft: c.Raft, Advertise: c.Advertise, Name: task.NodeID(c.Name),
 		Join: c.Join, Replace: task.NodeID(c.Replace), Token: c.Token, HTTPS: coordinator.HTTPS(c.httpsFlags), Quota: c.Quota, Reserve: int64(c.Reserve), Scrub: int64(c.Scrub), CopyRate: int64(c.CopyRate), Logger: log,
-		MaxConnections: c.Most, MaxPerHost: c.PerAddress, SharedNetworks: c.Shared, Program: cli.Version, S3Hidden: c.S3.Hidden,
+		MaxConnections: c.Most, MaxPerHost: c.PerAddress, SharedNetworks: c.Shared, Program: cli.Version, BucketHidden: c.S3.Hidden,
 	}
 	if c.Timing == "wan" {
 		cfg.Timing = consensus.TimingWAN()
@@ -88,14 +89,10 @@ func (c *CoordinatorCommand) run(a *app) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	for _, text := range c.Power {
-		s, err := coordinator.ParsePowerSource(text)
-		if err != nil {
-			return terminal.Usagef("--power %w", err)
-		}
-		cfg.Power = append(cfg.Power, s)
+	power, err := c.Power.Sources()
+	if err != nil {
+		return err
 	}
-	var err error
 	cfg.Group, err = c.group()
 	if err != nil {
 		return err
@@ -103,16 +100,18 @@ func (c *CoordinatorCommand) run(a *app) error {
 	if cfg.Inspect, err = inspector(log); err != nil {
 		return err
 	}
-	if cfg.S3, err = c.S3.config(a.Context); err != nil {
+	if cfg.Bucket, err = c.S3.Resolve(a.Context); err != nil {
 		return err
 	}
-	if cfg.BOINC, err = c.boinc(a); err != nil {
+	addons := fullnode.Addons{Power: power, DialPartner: loans.Dial}
+	if addons.BOINC, err = c.Gateway.Config(a.Context); err != nil {
 		return err
 	}
-	if cfg.Downloads, err = c.downloads(log); err != nil {
+	if addons.Downloads, err = c.Site.Downloads(log); err != nil {
 		return err
 	}
-	defer cfg.Downloads.Close()
+	defer addons.Downloads.Close()
+	cfg.Addons = addons
 	if c.Bootstrap {
 		if c.Join != "" {
 			return terminal.Usagef("--bootstrap creates a new cluster and --join joins an existing one; specify only one of them")
@@ -136,40 +135,6 @@ func (c *CoordinatorCommand) run(a *app) error {
 	return debug.serveDuring(a.Context, node.Run)
 }
 
-// downloads returns the programs that the node offers to new volunteers, or nil.
-func (c *CoordinatorCommand) downloads(log *slog.Logger) (*download.Offer, error) {
-	switch c.Release {
-	case "off":
-		return nil, nil
-	case "":
-		offer, err := download.Running()
-		if err != nil {
-			log.Warn("cannot read this executable, so the /give page offers no download", "error", err)
-		}
-		return offer, nil
-	}
-	offer, err := download.OpenRelease(c.Release)
-	if err != nil {
-		return nil, terminal.Usagef("--release: %w", err)
-	}
-	return offer, nil
-}
-
-// boinc returns the configuration for serving BOINC clients from a local directory, or nil.
-func (c *CoordinatorCommand) boinc(a *app) (*gateway.Config, error) {
-	if !c.BOINC {
-		return nil, nil
-	}
-	signed, err := formats.OpenApplication(a.Context, c.Signed)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil, terminal.Usagef("--boinc needs a signed application, and %s has none; remove the flag and run 'sheaf operator boinc enable', or specify a signed directory with --boinc-application DIR", c.Signed)
-	case err != nil:
-		return nil, fmt.Errorf("--boinc-application: %w", err)
-	}
-	return &gateway.Config{Application: signed, Folder: c.Signed}, nil
-}
-
 // announce prints the node's identity, and the commands that the user may want to run next.
 func (c *CoordinatorCommand) announce(a *app, info coordinator.Info) {
 	a.Print(struct {
@@ -190,7 +155,7 @@ func (c *CoordinatorCommand) announce(a *app, info coordinator.Info) {
 		a.Say("Add a coordinator:  sheaf operator token --data %s", terminal.ShellWord(c.Data))
 	}
 	a.Say("Volunteer:          sheaf client --join %s --allow all%s", url, plain)
-	if c.BOINC {
+	if c.Gateway.BOINC {
 		a.Say("Add in BOINC:       %s/", info.URL)
 	}
 	a.Say("Submit a job:       sheaf job submit FILE --server %s%s", url, plain)

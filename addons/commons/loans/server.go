@@ -1,23 +1,41 @@
-package httpapi
+package loans
 
 import (
 	"net/http"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/commons/statement"
+	"github.com/sheafgrid/sheaf/coordinator/addon"
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/coordinator/views"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
+
+// Server reports what a cluster has lent and borrowed, and issues signed statements of what machines have given to it.
+type Server struct {
+	addon.Core
+	public pace.Cached[protocol.LendingView]
+}
+
+// Routes returns the server's handlers. The leader answers all of them.
+func (s *Server) Routes() answer.Routes {
+	fresh := s.Forward.Fresh
+	return answer.Routes{
+		"GET " + protocol.PathLending:                        fresh(answer.JSON(s.lending)),
+		"GET " + protocol.PathLatestBorrowed:                 fresh(answer.JSON(s.latestBorrowed)),
+		"GET " + protocol.PathAccountStatement + "{account}": fresh(s.serveAccountStatement),
+		"GET " + protocol.PathLenderStatement:                fresh(s.serveLenderStatement),
+	}
+}
 
 // queriedLender returns a lender's key, even if its plus signs were not escaped.
 func queriedLender(r *http.Request) string {
 	return strings.ReplaceAll(r.URL.Query().Get("lender"), " ", "+")
 }
 
-func (s *Server) lending(r *http.Request) (any, error) { return s.Views.Lending(s.reader(r)), nil }
+func (s *Server) lending(r *http.Request) (any, error) { return s.Lending(s.Signer(r)), nil }
 
 func (s *Server) latestBorrowed(r *http.Request) (any, error) {
 	var lender state.Lender
@@ -32,27 +50,27 @@ func (s *Server) serveAccountStatement(w http.ResponseWriter, r *http.Request) e
 	if err != nil {
 		return protocol.Refuse(protocol.CodeMalformed, "account: %v", err)
 	}
-	var giver views.Giver
-	reader := s.reader(r)
-	s.Node.View(func(v *state.State) { giver, err = views.AccountGiver(v, key, reader) })
+	var g giver
+	reader := s.Signer(r)
+	s.Node.View(func(v *state.State) { g, err = accountGiver(v, key, reader) })
 	if err != nil {
 		return err
 	}
-	return s.sendStatement(w, r, giver)
+	return s.sendStatement(w, r, g)
 }
 
 func (s *Server) serveLenderStatement(w http.ResponseWriter, r *http.Request) (err error) {
-	var giver views.Giver
+	var g giver
 	key := queriedLender(r)
-	s.Node.View(func(v *state.State) { giver, err = views.LenderGiver(v, key) })
+	s.Node.View(func(v *state.State) { g, err = lenderGiver(v, key) })
 	if err != nil {
 		return err
 	}
-	return s.sendStatement(w, r, giver)
+	return s.sendStatement(w, r, g)
 }
 
 // sendStatement takes the checkpoint after the giver's figures, so that it covers every release that they count.
-func (s *Server) sendStatement(w http.ResponseWriter, r *http.Request, giver views.Giver) error {
+func (s *Server) sendStatement(w http.ResponseWriter, r *http.Request, g giver) error {
 	period, err := statement.ParsePeriod(answer.Query(r, "from"), answer.Query(r, "to"))
 	if err != nil {
 		return protocol.Refuse(protocol.CodeMalformed, "%v", err)
@@ -61,7 +79,7 @@ func (s *Server) sendStatement(w http.ResponseWriter, r *http.Request, giver vie
 	if err != nil {
 		return err
 	}
-	st, err := s.Views.Statement(giver, period, key)
+	st, err := s.draft(g, period, key)
 	if err != nil {
 		return err
 	}

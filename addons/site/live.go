@@ -1,4 +1,4 @@
-package httpapi
+package site
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
@@ -118,7 +119,7 @@ func (f *feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Accel-Buffering", "no") // a reverse proxy must not buffer events
 	c := http.NewResponseController(w)
-	out := stream{w}
+	out := answer.Stream(w)
 	for {
 		event, next, ended := f.latest()
 		if ended {
@@ -137,11 +138,11 @@ func (f *feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) event() []byte {
+func (s *Site) event() []byte {
 	if s.Members.NotYet() != nil {
 		return []byte(":\n\n") // a comment: pages keep the numbers that they have
 	}
-	b, err := json.Marshal(s.Views.Overview())
+	b, err := json.Marshal(s.summary.Overview())
 	if err != nil {
 		panic(err) // it has numbers and names alone
 	}

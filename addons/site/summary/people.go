@@ -1,4 +1,4 @@
-package views
+package summary
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/site/web"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -21,12 +22,12 @@ type Volunteers struct {
 }
 
 // Volunteers returns the public list of volunteers. It may be a second old.
-func (s *Reader) Volunteers() Volunteers { return s.people.Get(FreshFor, s.everybody) }
+func (s *Reader) Volunteers() Volunteers { return s.people.Get(views.FreshFor, s.everybody) }
 
 func (s *Reader) everybody() (p Volunteers) {
 	accounts, teams, kinds := map[task.AccountID]*protocol.ListedAccount{}, map[string]*protocol.ListedTeam{}, map[string]*web.System{}
 	s.Node.View(func(v *state.State) { p.Unlisted, p.Spread = v.Registry.HostCounts().Accounts, v.Cluster().Spread })
-	scan(s, (*state.Registry).ListedAccounts, func(v *state.State, id task.AccountID, a *state.Account) {
+	views.Scan(s.Reader, (*state.Registry).ListedAccounts, func(v *state.State, id task.AccountID, a *state.Account) {
 		if c, ok := v.Registry.ContributionOf(id); ok {
 			accounts[id] = &protocol.ListedAccount{Name: a.Listed, Team: a.Team, TeamName: v.Registry.TeamName(a.Team), Machines: c.Hosts, Valid: c.Valid, Credit: c.Credit}
 			p.Unlisted = max(p.Unlisted-min(c.Hosts, 1), 0)
@@ -35,7 +36,7 @@ func (s *Reader) everybody() (p Volunteers) {
 			}
 		}
 	})
-	s.eachKind(func(k *state.HostKind) {
+	s.EachKind(func(k *state.HostKind) {
 		name := SystemName(k.Class.Platform)
 		if kinds[name] == nil {
 			kinds[name] = &web.System{Name: name}
@@ -71,4 +72,17 @@ func SystemName(p task.Platform) string {
 	}
 	names := map[string]string{"linux": "Linux", "darwin": "macOS", "windows": "Windows", "freebsd": "FreeBSD"}
 	return cmp.Or(names[p.OS], p.OS) + " " + p.Arch
+}
+
+const maxErringShown = 20 // machines with wrong results, on the operator's page
+
+// ErringHosts returns the active machines with the most wrong results among the final ones. It is for operators only.
+func (s *Reader) ErringHosts() (hosts []protocol.HostView) {
+	views.Scan(s.Reader, (*state.Registry).ActiveHosts, func(v *state.State, id task.HostID, h *state.Host) {
+		if h.Wrong > 0 {
+			hosts = append(hosts, views.HostDetails(v, id))
+		}
+	})
+	slices.SortStableFunc(hosts, func(a, b protocol.HostView) int { return cmp.Compare(b.Wrong, a.Wrong) })
+	return slices.Clone(hosts[:min(len(hosts), maxErringShown)])
 }

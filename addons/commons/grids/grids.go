@@ -1,4 +1,5 @@
-package coordinator
+// Package grids tells a coordinator's scheduler how clean the electricity is in each region.
+package grids
 
 import (
 	"context"
@@ -15,19 +16,37 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// PowerSource is who tells how clean power is that machines in a region take.
-type PowerSource struct {
+// Flags are the flags of sheaf coordinator that name sources of carbon data.
+type Flags struct {
+	Power []string `help:"Source of carbon intensity data for a region, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for low-carbon hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none"`
+}
+
+// Sources returns the sources that the flags name.
+func (f Flags) Sources() (all []Source, _ error) {
+	for _, text := range f.Power {
+		s, err := parseSource(text)
+		if err != nil {
+			return nil, terminal.Usagef("--power %w", err)
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}
+
+// Source says where the carbon intensity of a region comes from.
+type Source struct {
 	Region task.Region
 	Place  string // the region, as the source calls it
 	Source carbon.Source
 }
 
-// ParsePowerSource reads a region and a source, as in GB=gb, DE=electricitymaps, or US-CAL=watttime@CAISO_NORTH where
+// parseSource reads a region and a source, as in GB=gb, DE=electricitymaps, or US-CAL=watttime@CAISO_NORTH where
 // the source has a name of its own for the region.
-func ParsePowerSource(text string) (p PowerSource, err error) {
+func parseSource(text string) (p Source, err error) {
 	region, source, ok := strings.Cut(text, "=")
 	if !ok {
 		return p, fmt.Errorf("%q: expected a region and its source, such as GB=gb", text)
@@ -55,8 +74,8 @@ func ParsePowerSource(text string) (p PowerSource, err error) {
 	return p, nil
 }
 
-// feeds ask the sources. Every node has them: each may come to lead.
-type feeds struct {
+// Feeds polls the sources. Every node does so, because any node may become the leader.
+type Feeds struct {
 	all []poweredBy
 	log *slog.Logger
 }
@@ -67,9 +86,9 @@ type poweredBy struct {
 	silent bool // that was logged
 }
 
-// newFeeds makes one for each source. Keys lie in the data folder, by format.
-func newFeeds(sources []PowerSource, dir string, log *slog.Logger) *feeds {
-	f := &feeds{log: log}
+// New returns a feed for each source. API keys and cached answers are kept in dir.
+func New(sources []Source, dir string, log *slog.Logger) *Feeds {
+	f := &Feeds{log: log}
 	for _, s := range sources {
 		f.all = append(f.all, poweredBy{region: s.Region, feed: feed.New(feed.Config{
 			Source: s.Source, Place: s.Place, Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
@@ -81,8 +100,8 @@ func newFeeds(sources []PowerSource, dir string, log *slog.Logger) *feeds {
 	return f
 }
 
-// run asks until ctx ends.
-func (f *feeds) run(ctx context.Context) error {
+// Run polls the sources until ctx ends.
+func (f *Feeds) Run(ctx context.Context) error {
 	var asks sync.WaitGroup
 	for i := range f.all {
 		asks.Go(func() { f.all[i].feed.Run(ctx) })
@@ -95,7 +114,7 @@ func (f *feeds) run(ctx context.Context) error {
 }
 
 // logChanges logs the sources that have stopped answering, or answer again.
-func (f *feeds) logChanges() {
+func (f *Feeds) logChanges() {
 	for i := range f.all {
 		p := &f.all[i]
 		curve, err := p.feed.Curve()
@@ -109,8 +128,8 @@ func (f *feeds) logChanges() {
 	}
 }
 
-// grids returns what is known now. It is called inside a view of the state, so it must not log.
-func (f *feeds) grids() (all []dispatch.Grid) {
+// Grids returns what is known now. It is called inside a view of the state, so it must not log.
+func (f *Feeds) Grids() (all []dispatch.Grid) {
 	for i := range f.all {
 		curve, _ := f.all[i].feed.Curve() // logChanges reports the error
 		all = append(all, dispatch.Grid{Region: f.all[i].region, Curve: curve})

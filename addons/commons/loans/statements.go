@@ -1,4 +1,4 @@
-package views
+package loans
 
 import (
 	"cmp"
@@ -6,19 +6,20 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/commons/statement"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Giver is the subject of a statement. It stays valid outside the view.
-type Giver struct {
+// giver is the subject of a statement. It stays valid outside the view.
+type giver struct {
 	party statement.Party
 	gifts state.Gifts
 	total protocol.Given // includes credit that is not itemised
 }
 
-// AccountGiver finds an account. Unless the account is listed, only its owner and operators learn that it exists.
-func AccountGiver(v *state.State, key, reader task.Key) (g Giver, _ error) {
+// accountGiver finds an account. Unless the account is listed, only its owner and operators learn that it exists.
+func accountGiver(v *state.State, key, reader task.Key) (g giver, _ error) {
 	id, exists := v.AccountByKey(key)
 	confided := !reader.IsZero() && (reader == key || v.Cluster().Role(reader) != protocol.RoleNone)
 	switch {
@@ -33,18 +34,18 @@ func AccountGiver(v *state.State, key, reader task.Key) (g Giver, _ error) {
 	return g, nil
 }
 
-// LenderGiver finds a lender by the key of its log.
-func LenderGiver(v *state.State, key string) (Giver, error) {
+// lenderGiver finds a lender by the key of its log.
+func lenderGiver(v *state.State, key string) (giver, error) {
 	l, exists := v.Giving.Lender(key)
 	if !exists {
-		return Giver{}, protocol.Refuse(protocol.CodeNotFound, "no machine lent by %.100q has earned credit in this cluster. Results count once they are final; the /partners page lists the lenders and their keys", key)
+		return giver{}, protocol.Refuse(protocol.CodeNotFound, "no machine lent by %.100q has earned credit in this cluster. Results count once they are final; the /partners page lists the lenders and their keys", key)
 	}
 	name, _ := lenderName(v, &l)
-	return Giver{statement.Party{Kind: statement.Cluster, Name: name, Key: key}, l.Gifts, l.Total}, nil
+	return giver{statement.Party{Kind: statement.Cluster, Name: name, Key: key}, l.Gifts, l.Total}, nil
 }
 
-// Statement returns a statement that lacks only its checkpoint and signature.
-func (s *Reader) Statement(g Giver, period statement.Period, logKey string) (*statement.Statement, error) {
+// draft returns a statement that lacks only its checkpoint and signature.
+func (s *Server) draft(g giver, period statement.Period, logKey string) (*statement.Statement, error) {
 	itemised := g.gifts.Total()
 	st := &statement.Statement{
 		Giver: g.party, Period: period, Issued: time.Unix(int64(s.Node.Now())/1000, 0).UTC(), Rows: []statement.Row{},
@@ -61,7 +62,7 @@ func (s *Reader) Statement(g Giver, period statement.Period, logKey string) (*st
 		return nil, protocol.Refuse(protocol.CodeTooLarge, "the statement would have %d rows, but the limit is %d; choose a shorter period with --from and --to", len(st.Rows), statement.MaxRows)
 	}
 	s.Node.View(func(v *state.State) {
-		own := Partners(v, logKey).Cluster
+		own := views.Partners(v, logKey).Cluster
 		st.Cluster = statement.Party{Kind: statement.Cluster, Name: own.Label(), Key: logKey}
 		for i, id := range projects {
 			st.Rows[i].Project = v.Project(id).Name

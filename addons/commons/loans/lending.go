@@ -1,4 +1,4 @@
-package views
+package loans
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -13,16 +14,16 @@ import (
 const maxLenders = 100 // in a LendingView, apart from partners
 
 // Lending returns what the public log says was lent and borrowed. It may be a second old.
-func (s *Reader) Lending(reader task.Key) protocol.LendingView {
+func (s *Server) Lending(reader task.Key) protocol.LendingView {
 	operator := false
 	s.Node.View(func(v *state.State) { operator = !reader.IsZero() && v.Cluster().Role(reader) != protocol.RoleNone })
 	if operator {
 		return s.buildLending(true)
 	}
-	return s.lending.Get(FreshFor, func() protocol.LendingView { return s.buildLending(false) })
+	return s.public.Get(views.FreshFor, func() protocol.LendingView { return s.buildLending(false) })
 }
 
-func (s *Reader) buildLending(operator bool) protocol.LendingView {
+func (s *Server) buildLending(operator bool) protocol.LendingView {
 	view := protocol.LendingView{Lent: []protocol.LentView{}, Borrowed: []protocol.BorrowedView{}}
 	s.Node.View(func(v *state.State) {
 		for _, l := range v.Giving.Loans() {
@@ -34,7 +35,7 @@ func (s *Reader) buildLending(operator bool) protocol.LendingView {
 		}
 	})
 	var others []protocol.BorrowedView
-	scan(s, (*state.Registry).Lenders, func(v *state.State, _ state.LenderID, l *state.Lender) {
+	views.Scan(s.Views, (*state.Registry).Lenders, func(v *state.State, _ state.LenderID, l *state.Lender) {
 		b := protocol.BorrowedView{Lender: l.Key, Total: l.Announced, Entry: l.Entry}
 		b.Name, b.Partner = lenderName(v, l)
 		if operator {

@@ -1,4 +1,4 @@
-package coordinator
+package grids
 
 import (
 	"context"
@@ -14,18 +14,18 @@ import (
 )
 
 func TestPowerSourcesAreRead(t *testing.T) {
-	for text, want := range map[string]PowerSource{
+	for text, want := range map[string]Source{
 		"GB=gb":                       {"GB", "GB", carbon.Source{Format: carbon.GB}},
 		"GB-13=gb http://127.0.0.1:1": {"GB-13", "GB-13", carbon.Source{Format: carbon.GB, Address: "http://127.0.0.1:1"}},
 		"US-CAL=watttime@CAISO_NORTH": {"US-CAL", "CAISO_NORTH", carbon.Source{Format: carbon.WattTime}},
 		"DE=sdk /srv/power.json":      {"DE", "DE", carbon.Source{Format: carbon.SDK, Address: "/srv/power.json"}},
 	} {
-		if got, err := ParsePowerSource(text); err != nil || got != want {
+		if got, err := parseSource(text); err != nil || got != want {
 			t.Errorf("%s: got %+v, %v", text, got, err)
 		}
 	}
 	for _, text := range []string{"", "gb", "=gb", "GB=", "GB=coal", "europe=gb", "GB=sdk", "US=watttime@../x"} {
-		if got, err := ParsePowerSource(text); err == nil {
+		if got, err := parseSource(text); err == nil {
 			t.Errorf("%q: got %+v, want an error", text, got)
 		}
 	}
@@ -44,21 +44,21 @@ func TestPowerComesFromSources(t *testing.T) {
 		_, _ = fmt.Fprintf(w, `{"data":[{"from":%q,"to":%q,"intensity":{"forecast":123,"actual":null,"index":"low"}}]}`, at.Format(form), at.Add(time.Hour).Format(form))
 	}))
 	defer source.Close()
-	var sources []PowerSource
+	var sources []Source
 	for _, text := range []string{"GB=gb " + source.URL, "GB-13=gb " + source.URL} {
-		s, err := ParsePowerSource(text)
+		s, err := parseSource(text)
 		if err != nil {
 			t.Fatal(err)
 		}
 		sources = append(sources, s)
 	}
-	f := newFeeds(sources, t.TempDir(), slog.New(slog.DiscardHandler))
+	f := New(sources, t.TempDir(), slog.New(slog.DiscardHandler))
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error)
-	go func() { done <- f.run(ctx) }()
+	go func() { done <- f.Run(ctx) }()
 	known := false
 	for begun := time.Now(); !known && time.Since(begun) < time.Minute; time.Sleep(time.Millisecond) {
-		all := f.grids()
+		all := f.Grids()
 		if all[0].Region != "GB-13" || all[1].Region != "GB" || len(all[0].Curve.Spans) > 0 {
 			t.Fatalf("got %+v", all)
 		}

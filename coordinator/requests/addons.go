@@ -1,0 +1,52 @@
+package requests
+
+import (
+	"context"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Checks validate the formats that only add-ons understand. A request is refused if it needs a check that is nil.
+type Checks struct {
+	// Picture validates a logo or a project's picture.
+	Picture func(file []byte) error
+
+	// Image decodes and validates the manifest of a container image.
+	Image func(manifest []byte) (Image, error)
+
+	// BOINC returns the programs of an application's list, or the reason why it cannot replace the current list.
+	BOINC func(context.Context, *protocol.BOINCApplication) ([]task.Digest, error)
+}
+
+// Image is the manifest of a container image.
+type Image interface {
+	Meter() uint16
+	Needs() *task.Image
+}
+
+func unsupported(what string) error {
+	return protocol.Refuse(protocol.CodeInvalid, "this coordinator was built without support for %s; ask its operator to run the complete sheaf program", what)
+}
+
+func (c *checker) checkPicture(file []byte) error {
+	if c.Checks.Picture == nil {
+		return unsupported("pictures")
+	}
+	return invalid(c.Checks.Picture(file))
+}
+
+func (c *checker) decodeImage(manifest []byte) (Image, error) {
+	if c.Checks.Image == nil {
+		return nil, unsupported("container images")
+	}
+	return c.Checks.Image(manifest)
+}
+
+func (c *checker) imageMeter(manifest []byte) (uint16, error) {
+	m, err := c.decodeImage(manifest)
+	if err != nil {
+		return 0, err
+	}
+	return m.Meter(), nil
+}
