@@ -105,16 +105,7 @@ func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.
 	if err := a.checkKnown(ctx, plan); err != nil {
 		return task.JobID{}, err
 	}
-	if err := a.checkSites(ctx, &plan.Spec); err != nil {
-		return task.JobID{}, err
-	}
-	if err := a.fitImages(ctx, &plan.Blobs, plan.Versions, say, &plan.Spec); err != nil {
-		return task.JobID{}, err
-	}
-	if err := a.fitSetup(ctx, plan.NeedsSetup(), say, &plan.Spec); err != nil {
-		return task.JobID{}, err
-	}
-	if err := a.provide(ctx, plan.Project, plan.Blobs, plan.Versions, []*task.JobSpec{&plan.Spec}, say); err != nil {
+	if err := a.provide(ctx, plan.Project, &plan.Blobs, plan.Versions, plan.NeedsSetup(), say, &plan.Spec); err != nil {
 		return task.JobID{}, err
 	}
 	request := protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within, Keep: plan.Keep, Refereeing: a.refereeing(plan.Strict)}
@@ -133,20 +124,7 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, wi
 	if job := plan.Job(); job != nil {
 		return a.Submit(ctx, job, within, say)
 	}
-	var jobs []*task.JobSpec
-	for i := range plan.Chain.Steps {
-		jobs = append(jobs, &plan.Chain.Steps[i].Job)
-	}
-	if err := a.checkSites(ctx, jobs...); err != nil {
-		return task.JobID{}, err
-	}
-	if err := a.fitImages(ctx, &plan.Blobs, plan.Versions, say, jobs...); err != nil {
-		return task.JobID{}, err
-	}
-	if err := a.fitSetup(ctx, plan.NeedsSetup(), say, jobs...); err != nil {
-		return task.JobID{}, err
-	}
-	if err := a.provide(ctx, plan.Project, plan.Blobs, plan.Versions, jobs, say); err != nil {
+	if err := a.provide(ctx, plan.Project, &plan.Blobs, plan.Versions, plan.NeedsSetup(), say, JobsOf(&plan.Chain)...); err != nil {
 		return task.JobID{}, err
 	}
 	request := protocol.SubmitChain{Project: plan.Project, Chain: protocol.EncodeChain(&plan.Chain), Keep: plan.Keep, Refereeing: a.refereeing(plan.Strict)}
@@ -157,9 +135,26 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, wi
 	return id, err
 }
 
-// provide makes a project, uploads what its jobs need, and publishes their programs. The jobs get the meters that
-// MeterFor chooses.
-func (a *Account) provide(ctx context.Context, project string, blobs []publisher.Blob, versions []publisher.Version, jobs []*task.JobSpec, say sayFunc) error {
+// JobsOf returns the job of each step of a chain.
+func JobsOf(chain *task.Chain) (jobs []*task.JobSpec) {
+	for i := range chain.Steps {
+		jobs = append(jobs, &chain.Steps[i].Job)
+	}
+	return jobs
+}
+
+// provide adapts jobs to what the cluster supports, creates their project, uploads their files, and publishes their
+// programs. The jobs get the meters that MeterFor chooses.
+func (a *Account) provide(ctx context.Context, project string, blobs *[]publisher.Blob, versions []publisher.Version, needsSetup bool, say sayFunc, jobs ...*task.JobSpec) error {
+	if err := a.checkSites(ctx, jobs...); err != nil {
+		return err
+	}
+	if err := a.fitImages(ctx, blobs, versions, say, jobs...); err != nil {
+		return err
+	}
+	if err := a.fitSetup(ctx, needsSetup, say, jobs...); err != nil {
+		return err
+	}
 	if notice := a.ClosingNotice(ctx); notice != "" {
 		a.Config.Logger.Warn(notice)
 	}
@@ -169,7 +164,7 @@ func (a *Account) provide(ctx context.Context, project string, blobs []publisher
 		}
 		return err
 	}
-	for _, b := range blobs {
+	for _, b := range *blobs {
 		if err := a.upload(ctx, b, say); err != nil {
 			return fmt.Errorf("uploading %s: %w", b.What, err)
 		}

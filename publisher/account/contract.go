@@ -24,11 +24,11 @@ func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Vers
 	}
 	const lacks = "Under w1 there is no working directory, and freopen and realpath fail."
 	older := wasm.MeterUnder(wasm.W1, v.Meter)
-	newest, err := a.newestMeter(ctx)
+	cluster, err := a.View(ctx)
 	if err != nil {
 		return 0, err
 	}
-	if newest < v.Meter {
+	if cluster.NewestMeter < v.Meter {
 		say("App %s uses contract w1, the only one this cluster supports. %s If the program needs these features, ask the operator to upgrade the cluster.", v.App, lacks)
 		return older, nil
 	}
@@ -44,17 +44,11 @@ func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Vers
 }
 
 func (a *Account) checkLarge(ctx context.Context) error {
-	newest, err := a.newestMeter(ctx)
-	if err != nil || newest >= wasm.FolderLargeMeter {
+	cluster, err := a.View(ctx)
+	if err != nil || cluster.NewestMeter >= wasm.FolderLargeMeter {
 		return err
 	}
 	return errors.New("the cluster does not support programs over 32 MiB yet, such as Python with pandas; ask its operator to upgrade it, or use sheaf job run")
-}
-
-func (a *Account) newestMeter(ctx context.Context) (uint16, error) {
-	var cluster protocol.ClusterView
-	err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster)
-	return cluster.NewestMeter, err
 }
 
 // checkKnown refuses a job that the cluster is too old for, before its files are uploaded.
@@ -62,7 +56,7 @@ func (a *Account) checkKnown(ctx context.Context, plan *publisher.Plan) error {
 	if plan.Spec.Stdin == "" && plan.Spec.Image == nil && plan.Keep == 0 {
 		return nil
 	}
-	if newest, err := a.newestMeter(ctx); err != nil || newest >= wasm.FolderMeter {
+	if cluster, err := a.View(ctx); err != nil || cluster.NewestMeter >= wasm.FolderMeter {
 		return err
 	}
 	return errors.New("the cluster does not support the stdin, image and keep settings yet; ask its operator to upgrade it, or use sheaf job run")
@@ -73,8 +67,7 @@ func (a *Account) checkSites(ctx context.Context, jobs ...*task.JobSpec) error {
 	if !slices.ContainsFunc(jobs, func(job *task.JobSpec) bool { return job.Check.TrustedSites }) {
 		return nil
 	}
-	var cluster protocol.ClusterView
-	err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster)
+	cluster, err := a.View(ctx)
 	if err != nil || cluster.Sites {
 		return err
 	}
@@ -87,8 +80,7 @@ func (a *Account) fitSetup(ctx context.Context, needed bool, say sayFunc, jobs .
 	if !slices.ContainsFunc(jobs, func(job *task.JobSpec) bool { return job.Setup != nil }) {
 		return nil
 	}
-	var cluster protocol.ClusterView
-	err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster)
+	cluster, err := a.View(ctx)
 	switch {
 	case err != nil || cluster.Setup:
 		return err
@@ -108,8 +100,7 @@ func (a *Account) fitImages(ctx context.Context, blobs *[]publisher.Blob, versio
 		if !task.IsImage2(versions[i].Meter) {
 			continue
 		}
-		var cluster protocol.ClusterView
-		if err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster); err != nil || cluster.Image2 {
+		if cluster, err := a.View(ctx); err != nil || cluster.Image2 {
 			return err
 		}
 		manifest, warning, err := versions[i].FitOldCluster(jobs)
@@ -127,8 +118,7 @@ func (a *Account) fitPacking(ctx context.Context, plan *publisher.ChainPlan, say
 	if job := plan.Job(); job == nil || !job.Spec.Packed() {
 		return nil
 	}
-	var cluster protocol.ClusterView
-	err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster)
+	cluster, err := a.View(ctx)
 	if err == nil && !cluster.Setup {
 		say("This cluster cannot pack calls yet, so each call is a task of its own.")
 		plan.Unpack()

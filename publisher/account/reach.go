@@ -33,8 +33,7 @@ type Reach struct {
 func (a *Account) Reach(ctx context.Context, project string, jobs ...*task.JobSpec) *Reach {
 	ctx, cancel := context.WithTimeout(ctx, SlowAnswer)
 	defer cancel()
-	var cluster protocol.ClusterView
-	err := a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster)
+	cluster, err := a.View(ctx)
 	if err != nil || !cluster.Image2 { // the route came with the same release; a missing route would be retried slowly
 		return nil
 	}

@@ -17,6 +17,12 @@ func Get[T any](ctx context.Context, a *Account, path string) (v T, err error) {
 	return v, err
 }
 
+// View asks the cluster to describe itself, including the features that it supports now.
+func (a *Account) View(ctx context.Context) (v protocol.ClusterView, err error) {
+	err = a.Remote.GetSmallJSON(ctx, protocol.PathCluster, &v)
+	return v, err
+}
+
 // Read returns the public document at path, or an error if it is larger than limit bytes.
 func (a *Account) Read(ctx context.Context, path string, limit int64) ([]byte, error) {
 	b, err := a.Remote.Read(ctx, path, limit)

@@ -26,8 +26,7 @@ func (c *Client) Disagreements(ctx context.Context, j protocol.JobView) (found [
 	if !c.Owns(j) || j.Forgotten() {
 		return nil, nil
 	}
-	var cluster protocol.ClusterView
-	err = c.account.Remote.GetSmallJSON(ctx, protocol.PathCluster, &cluster)
+	cluster, err := c.account.View(ctx)
 	if err != nil || !cluster.Setup { // the route came with setups, and a request for an unknown route is retried for long
 		return nil, err
 	}

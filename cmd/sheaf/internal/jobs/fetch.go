@@ -87,7 +87,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	} else {
 		g.err = c.gatherSweep(a, &g, s, sweep, j.Job, out)
 	}
-	report := c.report(j, f)
+	report, failures := c.report(j, f), shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}
 	report.Gathered = g.done
 	if c.Out == "" {
 		report.Result, report.Table = "", ""
@@ -98,7 +98,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 			showUnfinished(a, f)
 		}
 		if sweep.Rows == nil { // otherwise a retry may have replaced the failures
-			shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, cli.ShowText(j.Job, s.Servers()))
+			failures.tell(a, cli.ShowText(j.Job, s.Servers()))
 		}
 		return g.show(a.Say)
 	}
@@ -108,7 +108,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 		what, dir, details = terminal.Plural(f.Jobs, "job")+" with "+terminal.Plural(f.Files, "output"), filepath.Join(c.Out, "steps"), showFetchedChain
 	}
 	a.Say("Fetched %s (%s) into %s.", what, quantity.BytesText(f.Bytes), dir)
-	shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}.tell(a, cli.ShowText(j.Job, s.Servers()))
+	failures.tell(a, cli.ShowText(j.Job, s.Servers()))
 	details(a, j, f)
 	a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
 	return g.show(a.Say)

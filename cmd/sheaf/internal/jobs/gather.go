@@ -138,15 +138,14 @@ func (r *localRun) gatherStep(file *publisher.JobFile, from string) error {
 }
 
 func (r *localRun) gatherJob(job *local.Job) error {
-	ctx, to := r.a.Context, r.steps[0].Gather
 	switch {
-	case to == "":
+	case r.steps[0].Gather == "":
 		return nil
 	case r.Out != "":
 		return r.gatherStep(r.steps[0], r.Out)
 	}
 	return inTemporary(func(dir string) error {
-		if err := job.Save(ctx, dir); err != nil {
+		if err := job.Save(r.a.Context, dir); err != nil {
 			return err
 		}
 		return r.gatherStep(r.steps[0], dir)

@@ -109,7 +109,7 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 		s.WillWait()
 	}
 	// The released JSON line stays as it is for WebAssembly, because scripts may compare all of it.
-	detailed := !a.JSON || hasNativeStep(plan) || c.Reach != nil && *c.Reach
+	detailed := !a.JSON || slices.ContainsFunc(plan.Chain.Steps, isNative) || c.Reach != nil && *c.Reach
 	var reach *account.Reach
 	if detailed {
 		reach = c.showReach(a, s, plan)
@@ -141,25 +141,14 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 	return s, id, nil
 }
 
-func hasNativeStep(plan *publisher.ChainPlan) bool {
-	for i := range plan.Chain.Steps {
-		if task.PlatformOf(plan.Chain.Steps[i].Job.Meter).Native() {
-			return true
-		}
-	}
-	return false
-}
+func isNative(s task.Step) bool { return task.PlatformOf(s.Job.Meter).Native() }
 
 // showReach says how many machines may run the job. It returns nil if they were not counted.
 func (c *submitCommand) showReach(a *app, s *cli.Session, plan *publisher.ChainPlan) *account.Reach {
 	if c.Reach != nil && !*c.Reach {
 		return nil
 	}
-	var jobs []*task.JobSpec
-	for i := range plan.Chain.Steps {
-		jobs = append(jobs, &plan.Chain.Steps[i].Job)
-	}
-	reach := s.Reach(a.Context, cmp.Or(plan.Project, s.Name()), jobs...)
+	reach := s.Reach(a.Context, cmp.Or(plan.Project, s.Name()), account.JobsOf(&plan.Chain)...)
 	switch {
 	case reach == nil:
 	case a.JSON && c.Reach != nil:
