@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/commons"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -107,6 +108,9 @@ func (c *VerifyCommand) Run(a *app) error {
 	}
 	if commons.IsStatement(a.Context, c.Dir) {
 		return c.verifyStatement(a)
+	}
+	if fsutil.Exists(c.Dir) && !fsutil.IsDir(c.Dir) {
+		return fmt.Errorf("%s is neither a results directory nor a statement; specify a directory written by sheaf job fetch, or a file written by sheaf statement", c.Dir)
 	}
 	report, err := c.verify(a)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -55,10 +55,12 @@ func showNextSteps(a *app, s *cli.Session, id task.JobID) {
 	a.Say("See its bill with:     sheaf job bill %s --server %s", id, s.Servers())
 }
 
-// leave returns err. After Ctrl-C, it first says that the job keeps running.
+// leave returns err. After Ctrl-C, or if the cluster is unreachable, it also says how to resume watching.
 func leave(a *app, s *cli.Session, id task.JobID, err error) error {
 	if a.Context.Err() != nil && errors.Is(err, context.Canceled) && !a.JSON {
 		fmt.Fprintf(a.Stderr, "The job continues on the cluster. Watch it with: sheaf job watch %s --server %s; cancel it with: sheaf job cancel %[1]s --server %[2]s\n", id, s.Servers())
+	} else if publisher.CodeOf(err) == publisher.CodeUnavailable && !a.JSON {
+		fmt.Fprintf(a.Stderr, "Losing the connection does not cancel the job. Once the cluster answers again, resume with: sheaf job watch %s --server %s\n", id, s.Servers())
 	}
 	return err
 }
