@@ -17,9 +17,12 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
+
+const unfinished = imagedir.Unfinished // begins the names of files that are being written
 
 var errMismatch = errors.New("does not match its digest") // the bytes do not have the digest that was asked for
 
@@ -116,7 +119,7 @@ func openCache(dir string, limit int64) (*cache, error) {
 		}
 		e := &cacheEntry{size: info.Size(), image: info.IsDir(), used: info.ModTime()}
 		if e.image {
-			if e.size, err = imageSize(c.path(digest)); err != nil {
+			if e.size, err = imagedir.Size(c.path(digest)); err != nil {
 				_ = c.remove(digest, e) // somebody has deleted parts of it
 				continue
 			}
@@ -277,7 +280,7 @@ func (c *cache) remove(d task.Digest, e *cacheEntry) error {
 	if !e.image {
 		return os.Remove(c.path(d))
 	}
-	old, err := discardImage(c.path(d))
+	old, err := imagedir.Discard(c.path(d))
 	if err == nil {
 		c.removing.Go(func() { _ = os.RemoveAll(old) }) // what stays is tried again at the next start
 	}

@@ -32,13 +32,14 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/platform/usage"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/remote/http"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -87,6 +88,8 @@ type Config struct {
 	RunsImages func() bool
 	// RunsImage2 reports whether that includes version 2 of images. If it is nil, RunsImages decides.
 	RunsImage2 func() bool
+	// DescribeImage decodes the manifest of a container image. RunsImages requires it.
+	DescribeImage func(manifest []byte) (*imagedir.Image, error)
 	// RunsLarge reports whether the machine can run large modules. If it is nil, the limits on disk and memory decide.
 	RunsLarge func() bool
 	// DiskSpace reports the bytes on a directory's disk. If it is nil, the operating system is asked.
@@ -113,7 +116,7 @@ type Config struct {
 
 	Sandbox   Sandbox
 	Code      *sandbox.CodeCache // in Dir, within the owner's limit; nil: none
-	Card      *gpu.Lender        // Sandbox's, which the agent holds to the owner's limits; nil: none
+	Card      offload.Card       // Sandbox's, which the agent holds to the owner's limits; nil: none
 	Transport http.RoundTripper  // nil: package remote's own
 	Random    *rand.Rand         // spreads calls in time; nothing secret is made of it
 	Logger    *slog.Logger
@@ -128,6 +131,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("%w: no data directory specified", ErrBadConfig)
 	case c.Sandbox == nil || c.Random == nil || c.Logger == nil:
 		return fmt.Errorf("%w: a sandbox, a source of randomness and a logger are required", ErrBadConfig)
+	case c.RunsImages != nil && c.DescribeImage == nil:
+		return fmt.Errorf("%w: RunsImages requires DescribeImage", ErrBadConfig)
 	case c.Checkpoint < 0:
 		return fmt.Errorf("%w: negative checkpoint interval %s", ErrBadConfig, c.Checkpoint)
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -125,6 +126,7 @@ func TestOldImagesAndLargeModulesAreOfferedInTurns(t *testing.T) {
 	story(t, func(w *world) {
 		w.change = func(cfg *client.Config) {
 			allowNative(&cfg.Rules)
+			cfg.DescribeImage = image.Describe
 			cfg.RunsImages = func() bool { return true }
 			cfg.RunsImage2 = func() bool { return false }
 		}
@@ -147,6 +149,7 @@ func TestOffersOnlyWhatTheSandboxCanRun(t *testing.T) {
 			w.change = func(cfg *client.Config) {
 				allowNative(&cfg.Rules)
 				cfg.RunsNative = func() bool { return want.native }
+				cfg.DescribeImage = image.Describe
 				cfg.RunsImages = func() bool { return want.images }
 				cfg.RunsImage2 = func() bool { return want.image2 }
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -139,7 +140,7 @@ func (r *run) fetched(ctx context.Context, h *held, b *bundle, err error) error 
 		return r.fail(h, protocol.FailureAbandoned, "the task's program needs 1 GiB of free disk space")
 	case errors.Is(err, errDisk):
 		r.inTrouble(err)
-	case errors.Is(err, errImage):
+	case errors.Is(err, imagedir.ErrImage):
 		return r.fail(h, protocol.FailureProgram, err.Error())
 	case errors.Is(err, errImageRoom):
 		return r.fail(h, protocol.FailureAbandoned, err.Error())

@@ -1,5 +1,3 @@
-//go:build !js
-
 package client
 
 import (
@@ -8,39 +6,35 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 )
-
-// What the cache needs to know of images.
-const unfinished = image.Unfinished // begins the names of files that are being written
-
-var errImage = image.ErrImage
-
-func imageSize(dir string) (int64, error)     { return image.Size(dir) }
-func discardImage(dir string) (string, error) { return image.Discard(dir) }
 
 // gatherImage returns the folder of an image, which is fetched and unpacked if need be. Its layers stay in the cache
 // as other files do, so the next version of the image fetches only those that differ.
 func (r *run) gatherImage(ctx context.Context, manifest *cached) (*cached, error) {
+	if runtime.GOOS == "js" || r.cfg.DescribeImage == nil { // the constant keeps this code out of a tab
+		return nil, fmt.Errorf("%w cannot run here: this client was built without support for containers", imagedir.ErrImage)
+	}
 	text, err := io.ReadAll(manifest.content())
 	if err != nil {
 		return nil, diskError(err)
 	}
-	m, err := image.Decode(text)
+	m, err := r.cfg.DescribeImage(text)
 	if err != nil {
 		return nil, err
 	}
-	return r.cache.takeImage(ctx, m, func(l image.Layer) (*cached, error) {
+	return r.cache.takeImage(ctx, m, func(l imagedir.Layer) (*cached, error) {
 		return r.take(ctx, wholeBlob(l.Blob, l.Size))
 	})
 }
 
 // takeImage is take for the files of an image.
-func (c *cache) takeImage(ctx context.Context, m *image.Manifest, layer func(image.Layer) (*cached, error)) (f *cached, err error) {
-	name := m.Files()
+func (c *cache) takeImage(ctx context.Context, m *imagedir.Image, layer func(imagedir.Layer) (*cached, error)) (f *cached, err error) {
+	name := m.Name
 	e, err := c.lock(ctx, name)
 	if err != nil {
 		return nil, err
@@ -61,7 +55,7 @@ func (c *cache) takeImage(ctx context.Context, m *image.Manifest, layer func(ima
 }
 
 // awaitRoom waits until tasks that use other images have ended, if need be.
-func (c *cache) awaitRoom(ctx context.Context, e *cacheEntry, m *image.Manifest) error {
+func (c *cache) awaitRoom(ctx context.Context, e *cacheEntry, m *imagedir.Image) error {
 	for {
 		if made, err := c.makeRoom(e, m); made || err != nil {
 			return err
@@ -73,10 +67,10 @@ func (c *cache) awaitRoom(ctx context.Context, e *cacheEntry, m *image.Manifest)
 }
 
 // makeRoom gives an entry the bytes that an image will take, unless what is in use leaves too few.
-func (c *cache) makeRoom(e *cacheEntry, m *image.Manifest) (made bool, err error) {
+func (c *cache) makeRoom(e *cacheEntry, m *imagedir.Image) (made bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	need, left := m.Needs().Disk, c.limit-c.reserved+pinnedAnyway
+	need, left := m.Disk, c.limit-c.reserved+pinnedAnyway
 	if need > c.limit {
 		return false, errImageRoom
 	}
@@ -102,9 +96,9 @@ func (c *cache) makeRoom(e *cacheEntry, m *image.Manifest) (made bool, err error
 // pinnedAnyway is room for the manifests of the tasks that wait, in bytes: they would wait for each other.
 const pinnedAnyway = 256 << 10
 
-func (c *cache) unpack(ctx context.Context, m *image.Manifest, layer func(image.Layer) (*cached, error)) error {
+func (c *cache) unpack(ctx context.Context, m *imagedir.Image, layer func(imagedir.Layer) (*cached, error)) error {
 	var fetching error
-	err := image.Unpack(ctx, m, c.path(m.Files()), func(l image.Layer) (io.ReadCloser, error) {
+	err := m.Unpack(ctx, c.path(m.Name), func(l imagedir.Layer) (io.ReadCloser, error) {
 		f, err := layer(l)
 		if err == nil && f.size != l.Size {
 			_ = f.Close() // it was not even read
@@ -122,7 +116,7 @@ func (c *cache) unpack(ctx context.Context, m *image.Manifest, layer func(image.
 	switch {
 	case err == nil || fetching != nil || ctx.Err() != nil:
 		return err
-	case !errors.Is(err, image.ErrImage):
+	case !errors.Is(err, imagedir.ErrImage):
 		return diskError(err)
 	}
 	c.mu.Lock()

@@ -31,7 +31,11 @@ func (s *shelf) image(texts ...string) *image.Manifest {
 }
 
 func (s *shelf) take(ctx context.Context, c *cache, m *image.Manifest) (*cached, error) {
-	return c.takeImage(ctx, m, func(l image.Layer) (*cached, error) {
+	described, err := image.Describe(m.Encode())
+	if err != nil {
+		return nil, err
+	}
+	return c.takeImage(ctx, described, func(l image.Layer) (*cached, error) {
 		return c.take(ctx, l.Blob, l.Size, func(_ int64, w io.Writer) error {
 			s.fetched++
 			_, err := w.Write(s.layers[slices.Index(imagetest.Manifest("amd64", s.layers...).Layers, l)])

@@ -33,7 +33,7 @@ const (
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == childSandbox {
-		os.Exit(sandbox.ChildMain(os.Stdin, os.Stdout))
+		os.Exit(sandbox.Extensions{}.ChildMain(os.Stdin, os.Stdout))
 	}
 	if url := os.Getenv(childAgent); url != "" {
 		config := realConfig(os.Getenv("DIR"), url, &fakeSandbox{})

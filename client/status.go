@@ -160,7 +160,9 @@ func (a *Agent) Status() Status {
 	a.mu.Lock()
 	s := a.status
 	a.mu.Unlock()
-	s.Card.Status = a.cfg.Card.Status()
+	if a.cfg.Card != nil {
+		s.Card.Status = a.cfg.Card.Status()
+	}
 	if s.Rules.Cache != "" {
 		s.CacheFailure = a.downloader.CacheFailure(s.Rules.Cache)
 	}

@@ -21,7 +21,7 @@ import (
 
 // TestMain lets the sandbox run this binary as its child: language.wasm needs the sandbox's matrix products.
 func TestMain(m *testing.M) {
-	if child := sandbox.Child(os.Args[1:]); child != nil {
+	if child := (sandbox.Extensions{}).Child(os.Args[1:]); child != nil {
 		os.Exit(child(os.Stdin, os.Stdout))
 	}
 	os.Exit(m.Run())

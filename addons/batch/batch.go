@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/batch/sharedcache"
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/client"
@@ -135,7 +136,7 @@ func (c *Config) newClient(ctx context.Context, dir string) (*steer.Client, erro
 
 	cfg.Dir, cfg.Sense = dir, func() plan.Machine { return here }
 	cfg.Code = sandbox.NewCodeCache(filepath.Join(dir, "code"), userdir.CodeCacheSize)
-	runner := sandbox.Runner{Command: command, Code: cfg.Code, Batch: true}
+	runner := sandbox.Runner{Command: command, Code: cfg.Code, Batch: true, Native: container.Runtime{}}
 	runner.Compiled = func() { time.AfterFunc(time.Second, debug.FreeOSMemory) } // the machine code passed through this process
 	cfg.Sandbox = runner
 	probes := steer.NewProbes(ctx, runner, dir)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
@@ -53,7 +54,7 @@ func (s *session) open(a *app) (cluster task.ClusterID, stopped bool, err error)
 	}
 	s.owner = &steer.Client{
 		Config: s.ClientConfig(own), Setup: s.Setup, Here: *here, Intensity: s.sensors.Intensity,
-		Probes: steer.NewProbes(a.Context, sandbox.Runner{Command: command, Eager: true}, s.Data),
+		Probes: steer.NewProbes(a.Context, sandbox.Runner{Command: command, Eager: true, Native: container.Runtime{}}, s.Data),
 	}
 	s.owner.Config.Logger = s.screen.logger(s.Verbose)
 	if len(own.Native) > 0 {
@@ -99,7 +100,7 @@ func (s *session) equip(ctx context.Context, command []string) error {
 	}
 	go logProtection(ctx, cfg.Logger) // after OwnGroup, which needs the cgroup to be free of other processes
 	cfg.Code = sandbox.NewCodeCache(filepath.Join(s.Data, "code"), userdir.CodeCacheSize)
-	cfg.Sandbox, cfg.Card = sandbox.Runner{Command: command, Code: cfg.Code, Group: group, Card: s.card}, s.card
+	cfg.Sandbox, cfg.Card = sandbox.Runner{Command: command, Code: cfg.Code, Group: group, Native: container.Runtime{}, Card: s.card}, s.card
 	cfg.RunsNative = func() bool { return s.owner.Probes.Native() == nil }
 	cfg.Sense, cfg.Feel, cfg.Slept = s.sense, s.sensors.Feel, machine.Slept
 	cfg.Observe, cfg.Returns = s.screen.event, s.restarting.Load

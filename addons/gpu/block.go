@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/sheafgrid/sheaf/internal/matrix"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 )
 
 // Kernels compute whole tiles of C and take Depth terms at a time, so they have no edges. Their sources know both.
@@ -37,7 +38,7 @@ type Block struct {
 }
 
 // BlockSize is the bytes of an encoded Block.
-const BlockSize = 8
+const BlockSize = offload.MaxRequest
 
 // Append encodes the block.
 func (b Block) Append(to []byte) []byte {
@@ -126,7 +127,7 @@ func (r Range) takes(p matrix.Product) bool {
 }
 
 // OfferSize is the bytes of an encoded Offer.
-const OfferSize = 4 * len(Offer{})
+const OfferSize = offload.MaxAnswer
 
 // Append encodes the offer.
 func (o Offer) Append(to []byte) []byte {

@@ -1,16 +1,3 @@
-// Package gpu multiplies matrices on a graphics card, with the bytes that the processor would leave.
-//
-// A card's driver is a lot of C, so it runs in a process of its own, the program sheaf-gpu (Helper). A Multiplier cuts
-// products into blocks, hands them over in shared memory, and checks what comes back. A Lender shares one card among
-// tasks, each of which has a Loan with its own memory and its own helper.
-//
-// It promises:
-//   - C is touched only by a block that passed its check, or by the processor. A helper that fails, hangs or is found
-//     wrong costs time, and is not asked again.
-//   - A helper gets numbers and three sizes, never code. What it says is bounded and checked like a stranger's.
-//
-// Each helper has a goroutine that waits for its end, and a Lender has one while it examines the cards. The package
-// never loads a driver, so programs that import it stay static. Cards work on Linux alone.
 package gpu
 
 import (

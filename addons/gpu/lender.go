@@ -6,39 +6,21 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/matrix"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 )
 
-// Mode is whether a card is used. The zero value is Off.
-type Mode uint8
-
-// The modes.
-const (
-	Off    Mode = iota
-	Faster      // for the products at which it beats the processor
-	Always      // for all that it can compute, even if it is slow or software
-)
-
-// Lender lends a machine's best card to its tasks. Any goroutine may use it. A nil Lender has no card.
+// Lender lends a machine's best card to its tasks. Any goroutine may use it. It implements offload.Card.
 type Lender struct {
 	helper Helper
 	tell   func(error)
 
 	mu     sync.Mutex
-	mode   Mode
+	mode   offload.Mode
 	period context.Context // lasts while the owner's limits allow the card; nil: they do not
 	cancel context.CancelFunc
 	survey chan struct{} // closed when the cards are examined; nil: that has yet to begin
 	card   *Card         // nil: none is chosen
-	status Status
-}
-
-// Status is what became of a Lender's card.
-type Status struct {
-	Card     string    // its name; empty: none is chosen
-	Speed    float64   // at int8, as Ability has it; 0: it gets none
-	Err      error     // why there is no card, or why it was dropped
-	Products uint64    // that it computed
-	UsedAt   time.Time // when it computed the last block
+	status offload.Status
 }
 
 // NewLender lends nothing until Allow. tell hears once why there is no card, or why it is dropped; it must not wait.
@@ -46,7 +28,7 @@ func NewLender(h Helper, tell func(error)) *Lender { return &Lender{helper: h, t
 
 // Lend lends one of Cards, always and without limits.
 func (h Helper) Lend(card Card) *Lender {
-	l := &Lender{helper: h, tell: func(error) {}, mode: Always, survey: make(chan struct{})}
+	l := &Lender{helper: h, tell: func(error) {}, mode: offload.Always, survey: make(chan struct{})}
 	l.period, l.cancel = context.WithCancel(context.Background())
 	l.choose(card)
 	close(l.survey)
@@ -55,10 +37,7 @@ func (h Helper) Lend(card Card) *Lender {
 
 // Allow sets the mode, and whether the owner's limits allow the card now. If not, all helpers end at once, and free the
 // card's memory. The cards are examined when they are first allowed, and again after the mode has changed.
-func (l *Lender) Allow(mode Mode, now bool) {
-	if l == nil {
-		return
-	}
+func (l *Lender) Allow(mode offload.Mode, now bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.period != nil && (mode != l.mode || !now) {
@@ -66,9 +45,9 @@ func (l *Lender) Allow(mode Mode, now bool) {
 		l.period = nil
 	}
 	if mode != l.mode {
-		l.mode, l.card, l.status = mode, nil, Status{Products: l.status.Products}
+		l.mode, l.card, l.status = mode, nil, offload.Status{Products: l.status.Products}
 	}
-	if l.period != nil || mode == Off || !now {
+	if l.period != nil || mode == offload.Off || !now {
 		return
 	}
 	l.period, l.cancel = context.WithCancel(context.Background())
@@ -85,7 +64,7 @@ func (l *Lender) examine(period context.Context, done chan<- struct{}) {
 	defer l.mu.Unlock()
 	var best Card
 	if err == nil {
-		best, err = Best(cards, l.mode == Always)
+		best, err = Best(cards, l.mode == offload.Always)
 	}
 	switch {
 	case period.Err() != nil: // the next period begins again
@@ -99,16 +78,13 @@ func (l *Lender) examine(period context.Context, done chan<- struct{}) {
 
 func (l *Lender) choose(card Card) {
 	l.card, l.status.Card = &card, card.Name
-	if card.offer(l.mode == Always)[matrix.Int8].From > 0 {
+	if card.offer(l.mode == offload.Always)[matrix.Int8].From > 0 {
 		l.status.Speed = card.Types[matrix.Int8].Speed
 	}
 }
 
 // Status says what became of the card.
-func (l *Lender) Status() Status {
-	if l == nil {
-		return Status{}
-	}
+func (l *Lender) Status() offload.Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.status
@@ -125,7 +101,7 @@ type grant struct {
 func (l *Lender) grant(ctx context.Context) (g grant, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if survey := l.survey; l.mode == Always && l.card == nil && l.period != nil {
+	if survey := l.survey; l.mode == offload.Always && l.card == nil && l.period != nil {
 		l.mu.Unlock()
 		select {
 		case <-survey:
@@ -133,7 +109,7 @@ func (l *Lender) grant(ctx context.Context) (g grant, ok bool) {
 		}
 		l.mu.Lock()
 	}
-	return grant{l.card, l.period, l.mode == Always}, l.card != nil && l.period != nil
+	return grant{l.card, l.period, l.mode == offload.Always}, l.card != nil && l.period != nil
 }
 
 // drop takes a card from all tasks, until the mode changes.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/matrix"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/lab/gputest"
 )
 
@@ -57,10 +58,10 @@ func TestOwnersLimits(t *testing.T) {
 	if loan, err := l.Borrow(t.Context()); loan != nil || err != nil {
 		t.Fatal("a card is lent before it is allowed:", err)
 	}
-	l.Allow(gpu.Always, false)
+	l.Allow(offload.Always, false)
 	loan := borrow(t, l)
 	for _, allowed := range []bool{false, true, false, true} {
-		l.Allow(gpu.Always, allowed)
+		l.Allow(offload.Always, allowed)
 		if offered, computed := loan.Offer() != (gpu.Offer{}), loan.Compute(small); offered != allowed || computed != allowed {
 			t.Fatalf("allowed %t: offered %t, computed %t", allowed, offered, computed)
 		}
@@ -91,11 +92,11 @@ func TestNoEndsABlock(t *testing.T) {
 	if !loan.Compute(large) {
 		t.Fatal(l.Status())
 	}
-	defer time.AfterFunc(50*time.Millisecond, func() { l.Allow(gpu.Always, false) }).Stop()
+	defer time.AfterFunc(50*time.Millisecond, func() { l.Allow(offload.Always, false) }).Stop()
 	if loan.Compute(large) || l.Status().Err != nil {
 		t.Fatal(l.Status())
 	}
-	if l.Allow(gpu.Always, true); !loan.Compute(large) {
+	if l.Allow(offload.Always, true); !loan.Compute(large) {
 		t.Error("the card does not come back:", l.Status())
 	}
 }

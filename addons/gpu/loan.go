@@ -10,6 +10,7 @@ import (
 	"os"
 
 	"github.com/sheafgrid/sheaf/internal/matrix"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 )
 
 // Loan is one task's use of a card: its shared memory, and its helper, which starts at the first block. It is a Link.
@@ -32,13 +33,10 @@ type Loan struct {
 
 // Borrow begins a loan that lasts until ctx ends or Close is called. It returns nil in the mode Off.
 func (l *Lender) Borrow(ctx context.Context) (*Loan, error) {
-	if l == nil {
-		return nil, nil
-	}
 	l.mu.Lock()
 	mode := l.mode
 	l.mu.Unlock()
-	if mode == Off {
+	if mode == offload.Off {
 		return nil, nil
 	}
 	memory, err := newMemory()
@@ -48,11 +46,8 @@ func (l *Lender) Borrow(ctx context.Context) (*Loan, error) {
 	return &Loan{Memory: memory, lender: l, ctx: ctx}, nil
 }
 
-// Close ends the helper. A nil Loan has none.
+// Close ends the helper.
 func (l *Loan) Close() {
-	if l == nil {
-		return
-	}
 	l.endHelper()
 	_ = l.Memory.Close() // nothing of it lasts
 }
@@ -178,7 +173,7 @@ func (l *Lender) Open(ctx context.Context) (*Session, error) {
 		return nil, err
 	}
 	processor := matrix.NewProcessor(matrix.Supported()[0])
-	return &Session{NewMultiplier(loan, memory, processor.Multiply, Unguessable()), loan}, nil
+	return &Session{NewMultiplier(loan, memory, processor.Multiply, unguessable()), loan}, nil
 }
 
 // Close ends the helper. The session must not be used again.
@@ -187,8 +182,8 @@ func (s *Session) Close() {
 	unmapMemory(s.memory)
 }
 
-// Unguessable is the randomness that checks need.
-func Unguessable() *rand.Rand {
+// unguessable is the randomness that checks need.
+func unguessable() *rand.Rand {
 	var seed [32]byte
 	_, _ = cryptorand.Read(seed[:]) // it never fails; where the system has no entropy, the program ends
 	return rand.New(rand.NewChaCha8(seed))

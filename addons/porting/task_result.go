@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/addons/porting/trial"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/wasm"
@@ -53,7 +53,7 @@ type gpuResult struct {
 const notCapable = "Capabilities insufficient"
 
 // show prints the program's output and how it ended, and returns an error if it failed. card may be nil.
-func (c *taskRunCommand) show(a *app, p program, q *sandbox.Request, o sandbox.Outcome, took time.Duration, card *gpu.Lender) error {
+func (c *taskRunCommand) show(a *app, p program, q *sandbox.Request, o sandbox.Outcome, took time.Duration, card offload.Card) error {
 	engine, work := c.Engine.String(), fmt.Sprintf("%d instructions", o.Work)
 	if p.Platform().Native() {
 		engine, work = "native", trial.AmountText(o.Work, true)

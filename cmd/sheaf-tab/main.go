@@ -32,7 +32,7 @@ const (
 )
 
 func main() {
-	if child := sandbox.Child(os.Args[1:]); child != nil {
+	if child := (sandbox.Extensions{}).Child(os.Args[1:]); child != nil {
 		os.Exit(child(nil, nil))
 	}
 	if err := volunteer(js.Global().Get("order")); err != nil {

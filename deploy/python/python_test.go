@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "sandbox-child" {
-		os.Exit(sandbox.ChildMain(os.Stdin, os.Stdout))
+		os.Exit(sandbox.Extensions{}.ChildMain(os.Stdin, os.Stdout))
 	}
 	os.Exit(m.Run())
 }

@@ -1,31 +1,19 @@
 package sandbox
 
 import (
-	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"strconv"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/matrix"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 )
-
-// A child never meets a graphics card's helper. It shares memory with it, and asks its parent, which checks each block's
-// sizes and passes them on. The child checks the results (gpu.Multiplier).
 
 // cardVariable tells a child the number of the file that it shares with a helper.
 const cardVariable = "SHEAF_CARD"
-
-// borrowCard is nil where the processor computes all: a card is never a reason for a task to fail.
-func (r *run) borrowCard(ctx context.Context) *gpu.Loan {
-	if r.native() || r.inspect {
-		return nil
-	}
-	loan, _ := r.Card.Borrow(ctx)
-	return loan
-}
 
 // cardCredit is for how long in all a task's limit on time stands still while it waits for a card. That covers a helper
 // that starts slowly or hangs, and leaves an end to a child that asks for ever.
@@ -33,7 +21,7 @@ const cardCredit = 2 * time.Minute
 
 // cardDesk is the parent's side.
 type cardDesk struct {
-	loan    *gpu.Loan
+	loan    offload.Loan
 	answers io.Writer
 	wall    *wall
 	credit  time.Duration // what is left of cardCredit
@@ -46,7 +34,7 @@ func (d *cardDesk) serve(kind frameKind, payload []byte) error {
 	}
 	answer, err := d.answer(kind, payload)
 	if err == nil {
-		_ = writeFrame(d.answers, frameCard, answer) // if the child has ended, the next read says so
+		_ = writeFrame(d.answers, frameCard, append(newFrame(len(answer)), answer...)) // if the child has ended, the next read says so
 	}
 	return err
 }
@@ -58,53 +46,23 @@ func (d *cardDesk) answer(kind frameKind, payload []byte) ([]byte, error) {
 		defer d.wall.resume()
 		defer func() { d.credit -= time.Since(began) }()
 	}
-	switch kind {
-	case frameAskOffer:
-		return d.loan.Offer().Append(newFrame(gpu.OfferSize)), nil
-	case frameRefute:
-		d.loan.Refute()
-		return newFrame(0), nil
-	}
-	b, err := gpu.DecodeBlock(payload)
-	if err != nil {
-		return nil, err
-	}
-	return append(newFrame(1), bit(d.loan.Compute(b))), nil
+	return d.loan.Answer(offload.Request(kind), payload)
 }
 
-// withCard puts a card before the processor, if this child was born with memory for one. It maps that and closes its
-// file: behind the walls no file is open, and none can be mapped.
-func withCard(processor func(matrix.Product), s *supply) func(matrix.Product) {
+// withCard puts a card in front of the processor, if this child has inherited memory for one. It closes that file,
+// because a confined process must have none open.
+func (s *session) withCard(processor func(matrix.Product)) (func(matrix.Product), error) {
 	number, err := strconv.Atoi(os.Getenv(cardVariable))
 	if err != nil {
-		return processor
+		return processor, nil
 	}
 	file := os.NewFile(uintptr(number), "shared memory")
 	defer file.Close()
-	memory, err := gpu.MapMemory(file)
-	if err != nil {
-		return processor
+	if s.extensions.Card == nil {
+		return nil, fmt.Errorf("%w: this program was built without support for GPUs", ErrEngine)
 	}
-	return gpu.NewMultiplier(cardLink{s}, memory, processor, gpu.Unguessable()).Multiply
+	ask := func(r offload.Request, payload, answer []byte) {
+		s.pieces.ask(frameKind(r), append(newFrame(len(payload)), payload...), answer)
+	}
+	return s.extensions.Card(file, ask, processor), nil
 }
-
-// cardLink is the child's side: a gpu.Link through its parent.
-type cardLink struct{ *supply }
-
-// Offer is what the card takes now.
-func (l cardLink) Offer() gpu.Offer {
-	answer := make([]byte, gpu.OfferSize)
-	l.ask(frameAskOffer, newFrame(0), answer)
-	offer, _ := gpu.DecodeOffer(answer) // one that is refused offers nothing
-	return offer
-}
-
-// Compute reports whether the card computed a block.
-func (l cardLink) Compute(b gpu.Block) bool {
-	answer := make([]byte, 1)
-	l.ask(frameBlock, b.Append(newFrame(gpu.BlockSize)), answer)
-	return answer[0] == 1
-}
-
-// Refute says that the last block is wrong.
-func (l cardLink) Refute() { l.ask(frameRefute, newFrame(0), nil) }

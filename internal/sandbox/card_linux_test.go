@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/lab/gputest"
 	"github.com/sheafgrid/sheaf/lab/slow"
@@ -21,7 +22,7 @@ func products(t *testing.T) sandbox.Request {
 
 // wantSameOnCard compares a run with a card to one without. The first one leaves machine code, so that the second is
 // born with both of its files.
-func wantSameOnCard(t *testing.T, r sandbox.Runner, q sandbox.Request, card *gpu.Lender) gpu.Status {
+func wantSameOnCard(t *testing.T, r sandbox.Runner, q sandbox.Request, card *gpu.Lender) offload.Status {
 	t.Helper()
 	want := run(t, r, products(t))
 	r.Card = card
@@ -63,7 +64,7 @@ func TestABadCardChangesNoOutcome(t *testing.T) {
 func TestNoHelperStartsUnlessTheCardIsAsked(t *testing.T) {
 	missing := gpu.Helper{Command: []string{"/nonexistent"}} // starting it would drop the card
 	r, resting := runner(t), missing.Lend(gputest.PlayedCard())
-	resting.Allow(gpu.Always, false)
+	resting.Allow(offload.Always, false)
 	if s := wantSameOnCard(t, r, products(t), resting); s.Err != nil {
 		t.Error("against the owner's limits:", s.Err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 )
 
 // ErrNoMemory comes with ErrChildDied where the system refused the child more memory.
@@ -20,17 +21,24 @@ const (
 	unmeteredChildArgument = "sandbox-child-unmetered" // for measurements alone: nothing stops a program in it
 )
 
+// Extensions are the child's counterparts of Runner.Native and Runner.Card. With the zero value, a child runs only
+// WebAssembly, on the CPU.
+type Extensions struct {
+	Native NativeRuntime
+	Card   offload.Attach
+}
+
 // Child is what a process does that was started so, or nil. Ask before building a command line: that would take a third
 // of the time in which a program starts.
-func Child(args []string) func(io.Reader, io.Writer) int {
+func (x Extensions) Child(args []string) func(io.Reader, io.Writer) int {
 	if len(args) != 1 {
 		return nil
 	}
 	switch args[0] {
 	case childArgument:
-		return ChildMain
+		return x.ChildMain
 	case unmeteredChildArgument:
-		return UnmeteredChildMain
+		return x.unmeteredChildMain
 	}
 	return nil
 }

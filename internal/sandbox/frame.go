@@ -11,8 +11,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -38,10 +38,10 @@ const (
 	frameTrail  frameKind = 'R'
 
 	// Child to parent, one at a time: what the graphics card takes, that it compute a block, or that the last one is wrong.
-	frameAskOffer frameKind = 'A'
-	frameBlock    frameKind = 'B'
-	frameRefute   frameKind = 'X'
-	frameCard     frameKind = 'G' // parent to child: the offer, or whether the block was computed
+	frameAskOffer = frameKind(offload.AskOffer)
+	frameBlock    = frameKind(offload.Compute)
+	frameRefute   = frameKind(offload.Refute)
+	frameCard     = frameKind('G') // parent to child: the offer, or whether the block was computed
 
 	// Child to parent, once, before the program begins, if asked for: the length of the translation behind it.
 	frameTranslation frameKind = 'T'
@@ -71,8 +71,8 @@ var maxFrame = [256]uint32{
 	frameTranslation: 8,
 	frameUnit:        maxUnit,
 	frameCode:        maxUnitCode,
-	frameBlock:       gpu.BlockSize,
-	frameCard:        uint32(gpu.OfferSize),
+	frameBlock:       offload.MaxRequest,
+	frameCard:        uint32(offload.MaxAnswer),
 }
 
 // writeFrame writes a frame whose payload begins behind frameHead free bytes of b, in one call of Write.

@@ -19,10 +19,12 @@ import (
 	"github.com/klauspost/cpuid/v2"
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/addons/containers"
 	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/internal/sandbox/seccomp"
 	"github.com/sheafgrid/sheaf/lab/imagetest"
 	"github.com/sheafgrid/sheaf/lab/slow"
@@ -206,7 +208,7 @@ func TestPinnedImagesNeedLevel3(t *testing.T) {
 func TestNativeImage2NeedsWorkingLocks(t *testing.T) {
 	obstacles := map[string]func(){ // by a word of the remedy
 		"networkingMode": func() {
-			if os.Getenv(container.StageVariable) == container.StageLauncher {
+			if os.Getenv(child.StageVariable) == child.StageLauncher {
 				runtime.LockOSThread()
 				filter := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ALLOW}}
 				_, _, _ = unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER, uintptr(unsafe.Pointer(&filter)))
@@ -223,22 +225,22 @@ func TestNativeImage2NeedsWorkingLocks(t *testing.T) {
 	}
 	if obstruct := obstacles[flag.Arg(0)]; obstruct != nil {
 		obstruct()
-		os.Exit(sandbox.ChildMain(os.Stdin, os.Stdout))
+		os.Exit(sandbox.Extensions{Native: container.Runtime{}}.ChildMain(os.Stdin, os.Stdout))
 	}
 	t.Parallel()
 	sandbox.NeedNamespaces(t)
-	if err := (sandbox.Runner{Command: []string{"/proc/self/exe", "sandbox-child", t.Name()}, Eager: true}).TryImage(t.Context(), t.TempDir(), 2); err != nil {
+	if err := containers.TryImage(t.Context(), sandbox.Runner{Command: []string{"/proc/self/exe", "sandbox-child", t.Name()}, Eager: true, Native: container.Runtime{}}, t.TempDir(), 2); err != nil {
 		t.Errorf("without an obstacle: %v", err)
 	}
 	for remedy := range obstacles {
-		r := sandbox.Runner{Command: []string{"/proc/self/exe", "-test.run=^" + t.Name() + "$", remedy}, Eager: true}
-		if err := r.TryImage(t.Context(), t.TempDir(), 1); err != nil {
+		r := sandbox.Runner{Command: []string{"/proc/self/exe", "-test.run=^" + t.Name() + "$", remedy}, Eager: true, Native: container.Runtime{}}
+		if err := containers.TryImage(t.Context(), r, t.TempDir(), 1); err != nil {
 			t.Errorf("%s, version 1: %v", remedy, err)
 		}
-		if err := r.TryImage(t.Context(), t.TempDir(), 2); !errors.Is(err, sandbox.ErrNoNative) || !strings.Contains(err.Error(), remedy) {
+		if err := containers.TryImage(t.Context(), r, t.TempDir(), 2); !errors.Is(err, sandbox.ErrNoNative) || !strings.Contains(err.Error(), remedy) {
 			t.Errorf("version 2: got %v, want a refusal that names %s", err, remedy)
 		}
-		r.KernelLocks = true
+		r.Native = container.Runtime{KernelLocks: true}
 		o, err := r.Run(t.Context(), script2(t, "", "flock b flock -n -E 9 b sleep 0"), nil)
 		if err != nil || o.Exit != 9 {
 			t.Errorf("%s, with the kernel's locks: got %v and %s, want the second lock to fail", remedy, err, o.Exit)
@@ -270,7 +272,7 @@ func TestNativeImage2LimitsProcesses(t *testing.T) {
 }
 
 func TestImageCacheKeepsSeveralEnvironments(t *testing.T) {
-	images := &sandbox.Images{Dir: t.TempDir()}
+	images := &container.Images{Dir: t.TempDir()}
 	if free, _, err := fsutil.Space(images.Dir); err != nil || free < 2<<30 {
 		t.Skip("a nearly full disk empties the cache")
 	}

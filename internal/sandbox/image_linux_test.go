@@ -13,8 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/containers"
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 	"github.com/sheafgrid/sheaf/lab/imagetest"
 	"github.com/sheafgrid/sheaf/lab/slow"
 	"github.com/sheafgrid/sheaf/task"
@@ -231,12 +234,12 @@ func TestNativeImagesByHand(t *testing.T) {
 		t.Fatal(err)
 	}
 	unpacked := 0
-	images := &sandbox.Images{Dir: t.TempDir(), Unpacking: func(int64) { unpacked++ }}
-	runner := sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true, Images: images}
-	if err := runner.TryImage(t.Context(), images.Dir, 1); err != nil {
+	images := &container.Images{Dir: t.TempDir(), Unpacking: func(int64) { unpacked++ }}
+	runner := sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true, Native: container.Runtime{}, Images: images}
+	if err := containers.TryImage(t.Context(), runner, images.Dir, 1); err != nil {
 		t.Fatal(err)
 	}
-	for days, name := range []string{"a", "b", "c", image.Unfinished + "d"} {
+	for days, name := range []string{"a", "b", "c", imagedir.Unfinished + "d"} {
 		path, when := filepath.Join(images.Dir, name), time.Now().AddDate(0, 0, -1-days)
 		if err := errors.Join(os.Mkdir(path, 0o700), os.Chtimes(path, when, when)); err != nil {
 			t.Fatal(err)

@@ -15,11 +15,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/containers/container"
+	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/lab/gputest"
 	"github.com/sheafgrid/sheaf/lab/tabtest"
 	"github.com/sheafgrid/sheaf/task"
 )
+
+var allExtensions = Extensions{Native: container.Runtime{}, Card: gpu.Attach}
 
 // TestMain makes the test binary what the tests run as a child: the sandbox
 // itself, the same in an emulator that lacks the system's walls, a child that
@@ -29,9 +33,11 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 2 {
 		switch os.Args[1] {
 		case "sandbox-child":
-			os.Exit(ChildMain(os.Stdin, os.Stdout))
+			os.Exit(allExtensions.ChildMain(os.Stdin, os.Stdout))
+		case "sandbox-core":
+			os.Exit(Extensions{}.ChildMain(os.Stdin, os.Stdout))
 		case "sandbox-emulated":
-			os.Exit(serve(os.Stdin, os.Stdout, func(s *session) error {
+			os.Exit(allExtensions.serve(os.Stdin, os.Stdout, func(s *session) error {
 				return s.serveModule(func() (child.Isolation, error) { return child.Isolation{}, nil }, (*order).prepare)
 			}))
 		case "sandbox-relay":

@@ -2,18 +2,51 @@ package sandbox
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"os/exec"
 	"runtime"
 
 	"github.com/klauspost/cpuid/v2"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
-	"github.com/sheafgrid/sheaf/internal/sandbox/native"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // ErrNoNative: this machine cannot run a native program. The text says why, and what would change it.
 var ErrNoNative = child.ErrNoNative
+
+// ErrNoRuntime is the ErrNoNative of a parent or a child that has no NativeRuntime.
+var ErrNoRuntime = fmt.Errorf("%w: this program was built without support for them", ErrNoNative)
+
+// NativeRuntime isolates Linux executables and the commands of container images. The containers add-on implements it.
+// A run involves three processes: the parent, its child (the supervisor), and a launcher that becomes the program.
+type NativeRuntime interface {
+	// FileMemory tells the parent how much memory the files that a program writes may take.
+	FileMemory(meter uint16, outputLimit uint64) uint64
+	// Prepare makes cmd start as a supervisor. image is an unpacked image's directory, or empty for an executable.
+	Prepare(cmd *exec.Cmd, image string)
+	// ExplainStart adds a remedy to an error from starting that command.
+	ExplainStart(error) error
+
+	// Init is the supervisor's first step, before it reads any untrusted data.
+	Init() error
+	// New builds a container for the executable or manifest that the supervisor reads from program.
+	New(spec child.Spec, program io.Reader) (child.Container, error)
+
+	// Launch is the launcher's main function. It returns an exit code only if it cannot execute the program.
+	Launch() int
+}
+
+// ImageCache keeps unpacked images.
+type ImageCache interface {
+	// Unpack returns the directory of an image, which it unpacks if necessary.
+	Unpack(ctx context.Context, manifest []byte, layers imagedir.OpenLayer) (dir string, err error)
+	// Hold keeps that directory in the cache until release is called.
+	Hold(dir string) (release func())
+}
 
 // native reports whether the program is an executable.
 func (r *Request) native() bool { return task.PlatformOf(r.Meter).Native() }
@@ -34,11 +67,11 @@ func (r *Request) checkPlatform() error {
 	return nil
 }
 
-// NativePlatform is what native programs for this machine are made for, if any. TryNative tells if it runs them.
-func NativePlatform() task.Platform { return task.PlatformOf(nativeMeter()) }
+// NativePlatform is what native programs for this machine are made for, if any. It may still be unable to isolate them.
+func NativePlatform() task.Platform { return task.PlatformOf(NativeMeter()) }
 
-// nativeMeter is the meter of native programs for this machine, or 0.
-func nativeMeter() uint16 {
+// NativeMeter is the meter of native programs for this machine, or 0.
+func NativeMeter() uint16 {
 	for _, m := range []uint16{task.MeterLinuxAMD64, task.MeterLinuxARM64} {
 		if task.PlatformOf(m) == (task.Platform{OS: runtime.GOOS, Arch: runtime.GOARCH}) {
 			return m
@@ -47,22 +80,32 @@ func nativeMeter() uint16 {
 	return 0
 }
 
-var errNoPlatform = fmt.Errorf("%w: they require Linux on amd64 or arm64, but this machine is %s on %s", ErrNoNative, runtime.GOOS, runtime.GOARCH)
+// nativeTries is the maximum number of attempts to start a native program.
+const nativeTries = 5
 
-// TryNative runs the smallest native program. Its error wraps ErrNoNative where this machine cannot.
-func (r Runner) TryNative(ctx context.Context) error {
-	meter := nativeMeter()
-	if meter == 0 {
-		return errNoPlatform
+// runNative runs an executable or an image.
+func (r run) runNative(ctx context.Context) (o Outcome, err error) {
+	if inBrowser || r.Native == nil {
+		return o, ErrNoRuntime
 	}
-	return r.tryHello(ctx, Request{Module: native.Hello(meter), Meter: meter})
-}
-
-func (r Runner) tryHello(ctx context.Context, q Request) error {
-	q.Limits = task.Limits{Work: 1e9, Memory: 64 << 20, Output: 1 << 10, Wall: 60_000}
-	o, err := r.Run(ctx, q, nil)
-	if err == nil && (o.Exit != 0 || len(o.Contents) != 1 || string(o.Contents[0]) != native.HelloLine) {
-		err = fmt.Errorf("%w: the test program gave an unexpected result: %s, with the outputs %.200q", ErrNoNative, o.Exit, o.Contents)
+	if err := r.load(); err != nil {
+		return o, err
 	}
-	return err
+	if r.image() && r.Image == "" {
+		if r.Images == nil || r.Layers == nil {
+			return o, badRequest("its image is not unpacked")
+		}
+		if r.Image, err = r.Images.Unpack(ctx, r.Module, r.Layers); err != nil {
+			return o, err
+		}
+		release := r.Images.Hold(r.Image)
+		defer release()
+	}
+	memory := r.baseMemory() + r.Native.FileMemory(r.Meter, r.Limits.Output) + uint64(len(r.Module))
+	for range nativeTries {
+		if o, err = r.runChild(ctx, memory); !errors.Is(err, child.ErrNotStarted) {
+			return o, err
+		}
+	}
+	return o, fmt.Errorf("%w: %w", ErrChildDied, err)
 }

@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/containers"
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/sandbox/native"
 	"github.com/sheafgrid/sheaf/lab/slow"
@@ -70,7 +72,7 @@ func runNative(t *testing.T, q sandbox.Request) (sandbox.Outcome, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true}.Run(t.Context(), q, nil)
+	return sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true, Native: container.Runtime{}}.Run(t.Context(), q, nil)
 }
 
 // What a native program finds is the same each time, and nothing of the machine.
@@ -263,7 +265,7 @@ func TestTryNative(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := (sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true}).TryNative(t.Context()); err != nil {
+	if err := containers.TryNative(t.Context(), sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true, Native: container.Runtime{}}); err != nil {
 		t.Error(err)
 	}
 }
@@ -319,7 +321,7 @@ func holdAndCancel(t *testing.T, q sandbox.Request) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true}.Run(ctx, q, func(p sandbox.Progress) {
+	_, err = sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true, Native: container.Runtime{}}.Run(ctx, q, func(p sandbox.Progress) {
 		if work = append(work, p.Work); len(work) < 2 {
 			return
 		}
@@ -427,5 +429,17 @@ func TestNativeAsAnOrdinaryUser(t *testing.T) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
 	if text, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(text, []byte("--- PASS: TestNativeInputsAndOutputs")) {
 		t.Errorf("%v\n%s", err, text)
+	}
+}
+
+func TestNativeNeedsARuntimeOnBothSides(t *testing.T) {
+	sandbox.NeedNamespaces(t)
+	inParent, inChild := runner(t), runner(t)
+	inParent.Native, inChild.Command[1] = nil, "sandbox-core"
+	for side, r := range map[string]sandbox.Runner{"parent": inParent, "child": inChild} {
+		err := containers.TryNative(t.Context(), r)
+		if !errors.Is(err, sandbox.ErrNoNative) || err.Error() != sandbox.ErrNoRuntime.Error() {
+			t.Errorf("without a runtime in the %s: got %v", side, err)
+		}
 	}
 }

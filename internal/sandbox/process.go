@@ -17,16 +17,21 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/containers/container"
-	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 )
 
 // ChildMain is the child's side: what Runner.Command runs calls it with its standard input and output, and exits with
 // the result. It limits the whole process, for good.
-func ChildMain(stdin io.Reader, stdout io.Writer) int {
+func (x Extensions) ChildMain(stdin io.Reader, stdout io.Writer) int {
 	signal.Ignore(syscall.SIGPIPE) // a pipe that nobody reads is an error, not a silent end
-	return childMain(stdin, stdout)
+	switch stage := os.Getenv(child.StageVariable); {
+	case stage == child.StageSupervisor:
+		return x.serve(stdin, stdout, (*session).serveNative)
+	case stage == child.StageLauncher && x.Native != nil:
+		return x.Native.Launch()
+	}
+	return x.serve(stdin, stdout, meteredModule)
 }
 
 // process is a running child: what its parent can do with it.
@@ -47,16 +52,22 @@ func (r *run) start(ctx context.Context, memory uint64, wall *wall) (p *process,
 	if err != nil {
 		return nil, nil, fmt.Errorf("sandbox: %w", err)
 	}
-	loan := r.borrowCard(ctx)
+	var loan offload.Loan
+	var cardMemory *os.File
+	if r.Card != nil && !r.native() && !r.inspect {
+		loan, cardMemory = r.Card.Share(ctx)
+	}
 	giveBack := func() {
-		loan.Close()
+		if loan != nil {
+			loan.Close()
+		}
 		leave()
 	}
-	p, err = launch(r.Command, child.Options{Mode: r.mode, Memory: memory}, enter, r.urge, func(cmd *exec.Cmd) { r.configure(cmd, loan) })
+	p, err = launch(r.Command, child.Options{Mode: r.mode, Memory: memory}, enter, r.urge, func(cmd *exec.Cmd) { r.configure(cmd, cardMemory) })
 	if err != nil {
 		giveBack()
 		if r.native() {
-			err = container.ExplainStart(err)
+			err = r.Native.ExplainStart(err)
 		}
 		return nil, nil, err
 	}
@@ -79,21 +90,18 @@ const sharedVariable = "SHEAF_TRANSLATION"
 const compilerThreads = "RAYON_NUM_THREADS"
 
 // configure gives a child the namespaces, files and environment variables that this run needs.
-func (r *run) configure(cmd *exec.Cmd, loan *gpu.Loan) {
+func (r *run) configure(cmd *exec.Cmd, cardMemory *os.File) {
 	set := func(name string, value any) { cmd.Env = append(cmd.Env, fmt.Sprint(name, "=", value)) }
 	if r.native() {
-		container.Prepare(cmd, r.Image)
-	}
-	if r.KernelLocks {
-		set(child.KernelLocksVariable, 1)
+		r.Native.Prepare(cmd, r.Image)
 	}
 	if r.shared != nil {
 		set(sharedVariable, 1)
 		cmd.ExtraFiles = []*os.File{r.shared}
 	}
-	if loan != nil {
+	if cardMemory != nil {
 		set(cardVariable, 3+len(cmd.ExtraFiles))
-		cmd.ExtraFiles = append(cmd.ExtraFiles, loan.Memory)
+		cmd.ExtraFiles = append(cmd.ExtraFiles, cardMemory)
 	}
 	// A large module is compiled on several cores if a user is waiting for it. A volunteer's task gets one core.
 	if r.Eager && r.Engine == EngineWasmtime && r.compilesLong() {

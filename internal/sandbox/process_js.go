@@ -77,17 +77,6 @@ func (p *process) death() error {
 	return fmt.Errorf("%w: %s", ErrChildDied, said)
 }
 
-// A browser runs no images.
-type (
-	// Images is for other systems.
-	Images struct{}
-	layers struct{}
-)
-
-func (run) runNative(context.Context) (Outcome, error) {
-	return Outcome{}, errNoPlatform
-}
-
 // packer and unpacker leave the blocks of states as they are: zstd would make the client a tenth larger.
 type (
 	packer   struct{}

@@ -19,11 +19,11 @@
 //     and by the parent alone, which never looks into it (CodeCache).
 //   - A program that can be saved, and was interrupted, goes on from its newest
 //     state and has the outcome that it would have had (Checkpoint).
-//   - A graphics card changes the time that a program takes, and nothing else (package gpu).
+//   - A graphics card changes the time that a program takes, and nothing else (package offload).
 //   - Once Run has returned, the child process is gone.
 //
 // This package is the parent's side of every run, the frames between parent and child, and the child's side for
-// WebAssembly. Package container isolates and supervises native programs and images. Both build on package child, which
+// WebAssembly. A NativeRuntime isolates and supervises native programs and images. Both build on package child, which
 // controls processes on each operating system, and on the filters of package seccomp.
 //
 // In a browser (the files that end with _js) the child is a worker, the frames are the same, and the engine is the
@@ -49,6 +49,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 	"github.com/sheafgrid/sheaf/internal/sandbox/wasi"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
@@ -81,7 +82,7 @@ type Request struct {
 	// Image is the folder that image.Unpack made, where Module is an image's manifest. Args are then a whole command.
 	// Without it, Runner.Images unpacks what Layers gives.
 	Image  string
-	Layers layers
+	Layers imagedir.OpenLayer
 
 	// Digest, where it is not zero, is that of Module, and spares hashing it for each run. Stored may then take Module's
 	// place: it is read only where no machine code is kept.

@@ -8,8 +8,8 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 )
 
 // inBrowser: children are workers, and the browser's engine runs the programs. What a browser cannot have is left out
@@ -18,7 +18,7 @@ const inBrowser = runtime.GOOS == "js"
 
 // Runner runs programs. It holds no state: one Runner may run many at a time.
 type Runner struct {
-	// Command runs this binary again so that it calls ChildMain: its absolute path, and arguments.
+	// Command runs this binary again so that it calls Extensions.ChildMain: its absolute path, and arguments.
 	Command []string
 
 	// Engine is what runs the programs. The zero value is the fastest that this binary has. Where wasmtime may not
@@ -30,7 +30,7 @@ type Runner struct {
 	Kernels string
 
 	// Card, where it is not nil, lends programs a graphics card for their products. The outcome does not depend on it.
-	Card *gpu.Lender
+	Card offload.Card
 
 	// Eager is for programs that somebody waits for: the rest of the machine does not go first.
 	Eager bool
@@ -39,9 +39,8 @@ type Runner struct {
 	// and Run waits longer for a stop signal that may have reached the program first.
 	Batch bool
 
-	// KernelLocks gives images of version 2 the kernel's file locks if this system prevents the sandbox from providing its
-	// own. They are less isolated (see package locks), so this is only for programs that the user runs themselves.
-	KernelLocks bool
+	// Native isolates native programs and images. If it is nil, they are refused.
+	Native NativeRuntime
 
 	// Group, where it is not nil, has the kernel hold each child to its memory and its threads.
 	Group *child.Group
@@ -50,7 +49,7 @@ type Runner struct {
 	Code *CodeCache
 
 	// Images, where it is not nil, unpacks images for requests that do not bring theirs.
-	Images *Images
+	Images ImageCache
 
 	// Compiling, where it is not nil, is called before a program is compiled for which that takes seconds, and Compiled
 	// when that has succeeded.

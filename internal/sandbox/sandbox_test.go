@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
@@ -26,7 +27,7 @@ func runner(t testing.TB) sandbox.Runner {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true}
+	r := sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true, Native: container.Runtime{}}
 	if _, ok := t.(*testing.T); ok { // a benchmark measures how long translating takes, too
 		r.Code = sandbox.TestCode()
 	}

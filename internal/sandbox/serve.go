@@ -29,10 +29,11 @@ type preparer func(*order) (translation, error)
 
 // session is the child's state while it answers its one request.
 type session struct {
-	stdin   io.Reader
-	replies *replies
-	life    *heartbeat
-	pieces  *supply
+	extensions Extensions
+	stdin      io.Reader
+	replies    *replies
+	life       *heartbeat
+	pieces     *supply
 
 	// readOrder sets these.
 	order
@@ -45,11 +46,11 @@ type session struct {
 }
 
 // serve calls answer with a new session, reports its error to the parent, and returns the exit code for the process.
-func serve(stdin io.Reader, stdout io.Writer, answer func(*session) error) int {
+func (x Extensions) serve(stdin io.Reader, stdout io.Writer, answer func(*session) error) int {
 	// One thread for the program, which computes without returning to the scheduler, and one for everything else.
 	runtime.GOMAXPROCS(2)
 	r := &replies{w: stdout}
-	err := answer(&session{stdin: stdin, replies: r, life: &heartbeat{replies: r}, pieces: newSupply(r)})
+	err := answer(&session{extensions: x, stdin: stdin, replies: r, life: &heartbeat{replies: r}, pieces: newSupply(r)})
 	if err == nil {
 		return 0
 	}
@@ -122,7 +123,7 @@ func (s *session) serveModule(confine func() (child.Isolation, error), prepare p
 	if s.shared, err = mapShared(); err != nil {
 		return err
 	}
-	if s.multiply, err = multiplier(s.pieces); err != nil {
+	if s.multiply, err = s.multiplier(); err != nil {
 		return err
 	}
 	isolation, err := confine()

@@ -187,10 +187,10 @@ func rewrite(module []byte, meter uint16, l task.Limits, by func([]byte) ([]byte
 	return module, nil
 }
 
-// UnmeteredChildMain is ChildMain without a meter, to measure its cost. Only time stops such a program. No request can
+// unmeteredChildMain is ChildMain without a meter, to measure its cost. Only time stops such a program. No request can
 // ask for it, but only Runner.Command, and clients that work for others never name it there.
-func UnmeteredChildMain(stdin io.Reader, stdout io.Writer) int {
-	return serve(stdin, stdout, func(s *session) error { return s.serveModule(child.Confine, unmetered) })
+func (x Extensions) unmeteredChildMain(stdin io.Reader, stdout io.Writer) int {
+	return x.serve(stdin, stdout, func(s *session) error { return s.serveModule(child.Confine, unmetered) })
 }
 
 // unmetered is order.prepare without a meter. It must not be kept: a later run would take it for metered.
@@ -213,6 +213,9 @@ func (r Runner) Inspect(ctx context.Context, module []byte, meter uint16, memory
 	q := Request{Module: module, Meter: meter, Limits: task.Limits{Work: 1, Memory: memory, Wall: wall}}
 	if err := q.check(); err != nil {
 		return 0, err
+	}
+	if q.native() {
+		return 0, badRequest("only a WebAssembly module can be inspected")
 	}
 	o, err := run{Runner: r, order: order{Request: q, inspect: true}}.runIsolated(ctx, run.runUncached)
 	return uint32(o.Memory / task.WasmPage), err

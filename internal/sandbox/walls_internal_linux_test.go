@@ -33,8 +33,8 @@ import (
 // not. It runs itself again as that process, and as an ordinary user.
 func TestTheSecondWallAlone(t *testing.T) {
 	if flag.NArg() == 3 {
-		if flag.Arg(0) == "native" && os.Getenv(container.StageVariable) == container.StageSupervisor {
-			os.Exit(ChildMain(os.Stdin, os.Stdout))
+		if flag.Arg(0) == "native" && os.Getenv(child.StageVariable) == child.StageSupervisor {
+			os.Exit(allExtensions.ChildMain(os.Stdin, os.Stdout))
 		}
 		probe(flag.Arg(0), flag.Arg(1))
 	}
@@ -182,7 +182,7 @@ func triesInImage(t *testing.T, socket string, version int) map[string]string {
 		t.Fatal(err)
 	}
 	m.Version = version
-	o, err := Runner{Command: []string{self(t), "sandbox-child", t.Name()}, Eager: true}.Run(t.Context(), Request{
+	o, err := Runner{Command: []string{self(t), "sandbox-child", t.Name()}, Eager: true, Native: container.Runtime{}}.Run(t.Context(), Request{
 		Module: m.Encode(), Meter: m.Meter(), Image: dir, Args: []string{"/probe", "-test.run=^TestTheSecondWallAlone$", "--", "free", "all", socket},
 		Limits: task.Limits{Work: 60e9, Memory: 1 << 30, Output: 1 << 20, Wall: AmpleTime},
 	}, nil)
@@ -253,9 +253,9 @@ func asAnOrdinaryUser(t *testing.T) {
 // triesAsNative runs a native program with this test as both supervisor and launcher. The launcher tries all probes
 // instead of executing the program.
 func triesAsNative(t *testing.T, socket string) map[string]string {
-	r := Runner{Command: []string{self(t), "-test.run=^TestTheSecondWallAlone$", "--", "native", "all", socket}, Eager: true}
+	r := Runner{Command: []string{self(t), "-test.run=^TestTheSecondWallAlone$", "--", "native", "all", socket}, Eager: true, Native: container.Runtime{}}
 	o, err := r.Run(t.Context(), Request{
-		Module: native.Hello(nativeMeter()), Meter: nativeMeter(),
+		Module: native.Hello(NativeMeter()), Meter: NativeMeter(),
 		Limits: task.Limits{Work: 60e9, Memory: 1 << 30, Output: 1 << 20, Wall: AmpleTime},
 	}, nil)
 	if err != nil || o.Exit != 0 {

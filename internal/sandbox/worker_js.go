@@ -21,8 +21,8 @@ func writeParent(from unsafe.Pointer, n uint32)
 func turn() bool
 
 // ChildMain is what a worker does for one program. Its way to the parent is neither of these.
-func ChildMain(io.Reader, io.Writer) int {
-	return serve(parent{}, parent{}, func(s *session) error { return s.serveModule(child.Confine, s.prepareInWorker) })
+func (x Extensions) ChildMain(io.Reader, io.Writer) int {
+	return x.serve(parent{}, parent{}, func(s *session) error { return s.serveModule(child.Confine, s.prepareInWorker) })
 }
 
 type parent struct{}

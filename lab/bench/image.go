@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/containers"
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -64,8 +66,8 @@ func (c *benchImageCommand) Run(a *terminal.Terminal) error {
 	if err != nil {
 		return err
 	}
-	b := &imageBench{Terminal: a, runner: sandbox.Runner{Command: command, Eager: true}, result: imageResult{OK: true}}
-	if err := b.runner.TryNative(a.Context); err != nil {
+	b := &imageBench{Terminal: a, runner: sandbox.Runner{Command: command, Eager: true, Native: container.Runtime{}}, result: imageResult{OK: true}}
+	if err := containers.TryNative(a.Context, b.runner); err != nil {
 		return err
 	}
 	if _, err := exec.LookPath("unshare"); err != nil && c.Runs > 0 {
@@ -125,7 +127,7 @@ func (b *imageBench) starts(ctx context.Context) error {
 			return err
 		}
 		between := time.Now()
-		if err := b.runner.TryNative(ctx); err != nil {
+		if err := containers.TryNative(ctx, b.runner); err != nil {
 			return err
 		}
 		inImage, native = append(inImage, millis(between.Sub(began))), append(native, millis(time.Since(between)))

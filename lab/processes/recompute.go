@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -38,7 +39,7 @@ func (f *Cluster) Recompute(ctx context.Context, jobFile string, job protocol.Jo
 	if err != nil {
 		return nil, err
 	}
-	runner := sandbox.Runner{Command: command, Eager: true, Code: sandbox.NewCodeCache(filepath.Join(f.Dir, "code"), 256<<20)}
+	runner := sandbox.Runner{Command: command, Eager: true, Native: container.Runtime{}, Code: sandbox.NewCodeCache(filepath.Join(f.Dir, "code"), 256<<20)}
 	var mu sync.Mutex
 	done := 0
 	for from, last := uint64(0), false; !last; {

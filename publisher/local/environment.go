@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"runtime"
 
 	"github.com/klauspost/cpuid/v2"
@@ -25,17 +24,8 @@ func CheckMeter(ctx context.Context, runner sandbox.Runner, meter uint16) error 
 		return fmt.Errorf("its program is built for %s, and cannot run on this machine (%s, %s)", task.PlatformOf(meter), here.OS, here.CPU)
 	case !task.PlatformOf(meter).Native():
 		return nil
-	case !task.IsImage(meter):
-		return runner.TryNative(ctx)
 	}
-	version := 1
-	if task.IsImage2(meter) {
-		version = 2
-	}
-	if err := os.MkdirAll(runner.Images.Dir, 0o700); err != nil {
-		return err
-	}
-	return runner.TryImage(ctx, runner.Images.Dir, version)
+	return tryNative(ctx, runner, meter)
 }
 
 // CheckEnvironments returns an error if this machine cannot run the environments that Sheaf builds.

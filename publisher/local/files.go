@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/table"
@@ -82,7 +82,7 @@ func (f *Files) Request(ctx context.Context, t *task.Task) (q sandbox.Request, e
 		f.programs.Store(t.Program, module)
 	}
 	q = sandbox.ForTask(t, module.([]byte))
-	q.Layers = func(l image.Layer) (io.ReadCloser, error) { return f.openBlob(ctx, l.Blob) }
+	q.Layers = func(l imagedir.Layer) (io.ReadCloser, error) { return f.openBlob(ctx, l.Blob) }
 	for k, in := range t.Inputs {
 		blob, err := f.blob(ctx, in.Blob)
 		if err != nil {

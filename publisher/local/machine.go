@@ -28,7 +28,7 @@ var initialized bool
 // Each task runs in a new, sandboxed process of the same executable. In such a process, Init runs the task and exits;
 // otherwise it returns at once.
 func Init() {
-	if child := sandbox.Child(os.Args[1:]); child != nil {
+	if child := extensions().Child(os.Args[1:]); child != nil {
 		// A service manager signals every process of a service. Only the parent may stop a task, or the task would seem
 		// to have crashed and lose its checkpoint. Unlike Ignore, Notify is not inherited by native programs.
 		signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)

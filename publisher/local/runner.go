@@ -12,7 +12,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
@@ -25,8 +24,7 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 	if !initialized {
 		return r, publisher.CodeUsage.Errorf("local.Init has not been called; call it at the start of main")
 	}
-	images := userdir.Work("images")
-	r.Eager, r.KernelLocks = true, true
+	r.Eager = true
 	// Without a writable cache every task compiles, so each note is given once.
 	var first, unsaved sync.Once
 	r.Compiling = func(q *sandbox.Request) {
@@ -35,9 +33,7 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 		})
 	}
 	r.Compiled = sync.OnceFunc(func() { say("finished compiling") })
-	r.Images = &sandbox.Images{Dir: images, Unpacking: func(size int64) {
-		say("unpacking %s into %s (first time only)", quantity.BytesText(size), images)
-	}}
+	addNative(&r, say)
 	if cache := userdir.Cache(); cache != "" {
 		r.Code = sandbox.NewCodeCache(filepath.Join(cache, "code"), userdir.CodeCacheSize)
 		r.Code.Unsaved = func(err error) {

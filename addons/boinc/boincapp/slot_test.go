@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 		time.Sleep(10 * time.Minute)
 		return
 	}
-	if child := sandbox.Child(os.Args[1:]); child != nil {
+	if child := (sandbox.Extensions{}).Child(os.Args[1:]); child != nil {
 		os.Exit(child(os.Stdin, os.Stdout))
 	}
 	if len(os.Args) > 1 && os.Args[1] == formats.Command {

@@ -11,8 +11,8 @@ import (
 	ll "github.com/landlock-lsm/go-landlock/landlock/syscall"
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/addons/containers/filters"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
-	"github.com/sheafgrid/sheaf/internal/sandbox/seccomp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -37,9 +37,9 @@ func (l *launcher) confine() error {
 	if err := pivotRoot(); err != nil {
 		return fmt.Errorf("switching the root file system: %w", err)
 	}
-	files, filter := programFiles, seccomp.Executable(l.path)
+	files, filter := programFiles, filters.Executable(l.path)
 	if l.dir != "" {
-		files, filter = imageFiles, seccomp.Image()
+		files, filter = imageFiles, filters.Image()
 		if err := l.enterImage(); err != nil {
 			return err
 		}
@@ -55,10 +55,10 @@ func (l *launcher) confine() error {
 	}
 	if task.IsImage2(l.meter) {
 		err := divertLocks()
-		if err != nil && os.Getenv(child.KernelLocksVariable) == "" {
+		if err != nil && os.Getenv(kernelLocksVariable) == "" {
 			return fmt.Errorf("setting up file locks: %w", err)
 		}
-		filter, l.Diverted = seccomp.Image2(), err == nil
+		filter, l.Diverted = filters.Image2(), err == nil
 	}
 	if err := takeStderr(); err != nil {
 		return fmt.Errorf("redirecting standard error: %w", err)

@@ -14,33 +14,9 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Spec describes a program to run.
-type Spec struct {
-	Meter  uint16      // identifies the platform, and whether the program is an executable or an image
-	Args   []string    // for an image, the whole command
-	Limits task.Limits // the parent enforces Wall
-	Seed   uint64
-	Stdin  string   // the path of the input to use as standard input, if any
-	Env    []string // NAME=value; set only for the confined program, never for the supervisor or the launcher
-	Dirs   []string // to create under /out; they must have passed task.Setup.Check
-
-	ProgramBytes int    // the size of the executable, or of the image's manifest
-	InputBytes   uint64 // the size of all inputs together
-}
-
-// Result describes how a program ended and what it wrote.
-type Result struct {
-	Exit       task.Exit
-	Work       uint64          // CPU time in nanoseconds
-	Memory     uint64          // the highest use that was observed, in bytes
-	Left       int             // processes that were still running when an image's command exited
-	Outputs    task.OutputList // without digests; empty after a trap
-	Diagnostic string          // the beginning of standard error
-}
-
 // Container is the root directory and the standard streams of one program.
 type Container struct {
-	Spec
+	child.Spec
 	root           *os.Root  // open until the program starts
 	stdin          io.Reader // a file, or nil for no input
 	stdout, stderr *os.File
@@ -60,7 +36,7 @@ type Container struct {
 }
 
 // New mounts a root directory for the executable or manifest that it reads from program.
-func New(spec Spec, program io.Reader) (*Container, error) {
+func (Runtime) New(spec child.Spec, program io.Reader) (child.Container, error) {
 	if err := errors.Join(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""), unix.Sethostname([]byte("sheaf"))); err != nil {
 		return nil, unsupported("%s (%w)", noNamespaces, err)
 	}
@@ -98,7 +74,7 @@ func (c *Container) AddInput(path string, write func(io.Writer) (int64, error)) 
 
 // Run starts the program, puts this process under a seccomp filter too, and waits for the result. It calls started once,
 // with the program's Landlock version, and then progress several times a second, with the CPU time in nanoseconds.
-func (c *Container) Run(started func(landlock int) error, progress func(work uint64)) (r Result, err error) {
+func (c *Container) Run(started func(landlock int) error, progress func(work uint64)) (r child.Result, err error) {
 	if err := c.finishRoot(); err != nil {
 		return r, err
 	}

@@ -70,7 +70,7 @@ func (c *Container) finishImage() (err error) {
 		func() error { return c.openStreams(imageDir + "/tmp") },
 		func() error { return mountTmpfs(imageDir+"/tmp", c.Limits.Memory, scratchFiles, 0) },
 		func() error {
-			return mountTmpfs(imageDir+"/out", c.Limits.Output+FileSlack+c.work.size(), outputNodes+1+len(c.work)+len(c.links)+len(c.Dirs), 0)
+			return mountTmpfs(imageDir+"/out", c.Limits.Output+fileSlack+c.work.size(), outputNodes+1+len(c.work)+len(c.links)+len(c.Dirs), 0)
 		},
 		func() error { return c.work.create(c.root, image.WorkFolder[1:]) },
 		c.createHome,

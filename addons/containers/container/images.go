@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -29,11 +29,8 @@ type Images struct {
 	mu sync.Mutex
 }
 
-// Layers opens a layer of an image.
-type Layers = func(image.Layer) (io.ReadCloser, error)
-
 // Unpack returns the directory of the image with the given manifest, unpacking the image unless it is cached.
-func (c *Images) Unpack(ctx context.Context, manifest []byte, layers Layers) (dir string, err error) {
+func (c *Images) Unpack(ctx context.Context, manifest []byte, layers imagedir.OpenLayer) (dir string, err error) {
 	m, err := image.Decode(manifest)
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", child.ErrBadProgram, err)
@@ -109,7 +106,7 @@ func (c *Images) prune(needed int64) {
 		free, _, err := fsutil.Space(c.Dir)
 		diskFull := err == nil && free < needed+spareDisk
 		surplus := i >= keptImages && (total > cacheSize || unused > maxUnused)
-		if unused > maybeInUse && (diskFull || surplus || strings.HasPrefix(info.Name(), image.Unfinished)) {
+		if unused > maybeInUse && (diskFull || surplus || strings.HasPrefix(info.Name(), imagedir.Unfinished)) {
 			total -= c.size(info.Name())
 			c.remove(info.Name())
 		}
@@ -118,7 +115,7 @@ func (c *Images) prune(needed int64) {
 
 // size returns the bytes that an image takes, or the maximum if it is damaged.
 func (c *Images) size(name string) int64 {
-	size, err := image.Size(filepath.Join(c.Dir, name))
+	size, err := imagedir.Size(filepath.Join(c.Dir, name))
 	if err != nil {
 		return task.MaxImage
 	}
@@ -126,7 +123,7 @@ func (c *Images) size(name string) int64 {
 }
 
 func (c *Images) remove(name string) {
-	old, err := image.Discard(filepath.Join(c.Dir, name))
+	old, err := imagedir.Discard(filepath.Join(c.Dir, name))
 	if err == nil {
 		_ = os.RemoveAll(old) // if this fails, prune tries again
 	}

@@ -19,7 +19,7 @@ import (
 
 // Launch is the launcher's main function. It returns an exit code only if it could not execute the program, after
 // telling the supervisor why.
-func Launch() int {
+func (Runtime) Launch() int {
 	status := os.NewFile(3, "status")
 	unix.CloseOnExec(3)
 	execute, err := Confine(status)

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/addons/containers/filters"
 	"github.com/sheafgrid/sheaf/addons/containers/locks"
-	"github.com/sheafgrid/sheaf/internal/sandbox/seccomp"
 )
 
 // listenerSocket is the launcher's descriptor for sending its seccomp listener to the supervisor.
@@ -23,7 +23,7 @@ func divertLocks() error {
 	if err := locks.CheckSystem(listenerSocket); err != nil {
 		return err
 	}
-	listener, err := seccomp.DivertLocks()
+	listener, err := filters.DivertLocks()
 	if errors.Is(err, unix.EBUSY) {
 		return errors.New("another program already intercepts Sheaf's system calls; in WSL, set networkingMode=nat in .wslconfig, " +
 			"and in a container, turn off system call interception")
@@ -70,7 +70,7 @@ func (c *Container) lockServer() (*locks.Server, error) {
 		}
 		private = append(private, info.Dev)
 	}
-	return locks.NewServer(seccomp.Listener(fds[0]), c.processes, private), nil
+	return locks.NewServer(filters.Listener(fds[0]), c.processes, private), nil
 }
 
 // serveLocks answers requests until the task ends.

@@ -13,12 +13,8 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 )
 
-// StageVariable is the environment variable that tells a process to be the supervisor or the launcher.
-const (
-	StageVariable   = "SHEAF_NATIVE"
-	StageSupervisor = "child"
-	StageLauncher   = "program"
-)
+// kernelLocksVariable lets a supervisor fall back to the kernel's file locks.
+const kernelLocksVariable = "SHEAF_KERNEL_LOCKS"
 
 // userVariable tells a supervisor that root has started which user of its namespace to switch to.
 const userVariable = "SHEAF_USER"
@@ -32,7 +28,7 @@ const namespaces = unix.CLONE_NEWUSER | unix.CLONE_NEWNS | unix.CLONE_NEWPID | u
 //
 // On the host, the supervisor runs as the current user, or as nobody instead of root. Inside the namespace it is root,
 // or nobody for an image, because programs such as tar expect more of root than they would get.
-func Prepare(cmd *exec.Cmd, image string) {
+func (r Runtime) Prepare(cmd *exec.Cmd, image string) {
 	a, inside := cmd.SysProcAttr, 0
 	a.Cloneflags |= namespaces
 	if image != "" {
@@ -50,7 +46,10 @@ func Prepare(cmd *exec.Cmd, image string) {
 	}
 	a.UidMappings = []syscall.SysProcIDMap{{ContainerID: inside, HostID: user, Size: 1}}
 	a.GidMappings = []syscall.SysProcIDMap{{ContainerID: inside, HostID: group, Size: 1}}
-	cmd.Env = append(cmd.Env, StageVariable+"="+StageSupervisor)
+	cmd.Env = append(cmd.Env, child.StageVariable+"="+child.StageSupervisor)
+	if r.KernelLocks {
+		cmd.Env = append(cmd.Env, kernelLocksVariable+"=1")
+	}
 }
 
 // noNamespaces says what to do if user namespaces are disabled, or grant no capabilities.
@@ -58,7 +57,7 @@ const noNamespaces = "the sandbox needs user namespaces, which this system does 
 	"AppArmor profile; docs/use/containers.md has the steps for each system"
 
 // ExplainStart adds a remedy to an error from starting a supervisor, if missing namespaces are the likely cause.
-func ExplainStart(err error) error {
+func (Runtime) ExplainStart(err error) error {
 	for _, e := range []error{unix.EPERM, unix.EACCES, unix.ENOSPC, unix.EUSERS, unix.EINVAL, unix.ENOSYS} {
 		if errors.Is(err, e) {
 			return unsupported("%s (%w)", noNamespaces, e)
@@ -69,7 +68,7 @@ func ExplainStart(err error) error {
 
 // Init is the supervisor's first step, before it reads any untrusted data. It switches to the namespace's user, arranges
 // to die with the parent, closes inherited files, and lowers its priority.
-func Init() error {
+func (Runtime) Init() error {
 	if id, err := strconv.Atoi(os.Getenv(userVariable)); err == nil {
 		if err := child.SetUser(id); err != nil {
 			return unsupported("switching to the user nobody: %w", err)

@@ -2,10 +2,24 @@
 
 package container
 
-import "os/exec"
+import (
+	"io"
+	"os/exec"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+)
 
 // Prepare does nothing, because only Linux runs native programs.
-func Prepare(*exec.Cmd, string) {}
+func (Runtime) Prepare(*exec.Cmd, string) {}
 
 // ExplainStart returns err unchanged.
-func ExplainStart(err error) error { return err }
+func (Runtime) ExplainStart(err error) error { return err }
+
+// Init always fails.
+func (Runtime) Init() error { return child.ErrNoNative }
+
+// New always fails.
+func (Runtime) New(child.Spec, io.Reader) (child.Container, error) { return nil, child.ErrNoNative }
+
+// Launch always fails.
+func (Runtime) Launch() int { return 1 }

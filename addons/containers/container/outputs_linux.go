@@ -17,7 +17,7 @@ import (
 
 // collect adds the diagnostic and the outputs to a result. Most violations of the rules for outputs can be detected
 // only now, after the program has exited, and replace its exit code.
-func (c *Container) collect(r *Result) error {
+func (c *Container) collect(r *child.Result) error {
 	text := make([]byte, child.MaxDiagnostic)
 	n, err := c.stderr.ReadAt(text, 0)
 	if err != nil && !errors.Is(err, io.EOF) {

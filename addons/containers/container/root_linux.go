@@ -136,7 +136,7 @@ func (c *Container) finishExecutable() error {
 		return err
 	}
 	for _, name := range []string{"/out", "/tmp"} {
-		if err := mountTmpfs(buildDir+name, c.Limits.Output+FileSlack, outputNodes, unix.MS_NOEXEC); err != nil {
+		if err := mountTmpfs(buildDir+name, c.Limits.Output+fileSlack, outputNodes, unix.MS_NOEXEC); err != nil {
 			return err
 		}
 	}
@@ -149,7 +149,7 @@ func (c *Container) finishExecutable() error {
 // openStreams creates the files for standard output and error. Their file system is mounted at dir only briefly, so that
 // no path leads to them afterwards.
 func (c *Container) openStreams(dir string) (err error) {
-	if err := mountTmpfs(dir, c.Limits.Output+FileSlack, outputNodes, unix.MS_NOEXEC); err != nil {
+	if err := mountTmpfs(dir, c.Limits.Output+fileSlack, outputNodes, unix.MS_NOEXEC); err != nil {
 		return err
 	}
 	for name, file := range map[string]**os.File{"/stdout": &c.stdout, "/stderr": &c.stderr} {

@@ -89,7 +89,7 @@ func (c *Container) start() (*program, error) {
 		defer socket.Close()
 		defer unix.Close(c.fromLauncher)
 		cmd.ExtraFiles = append(cmd.ExtraFiles, socket)
-		cmd.Env = append(cmd.Env, "GOMAXPROCS=1", child.KernelLocksVariable+"="+os.Getenv(child.KernelLocksVariable))
+		cmd.Env = append(cmd.Env, "GOMAXPROCS=1", kernelLocksVariable+"="+os.Getenv(kernelLocksVariable))
 		reserveThreads(supervisorThreads)
 	}
 	_, _ = os.FindProcess(os.Getpid()) // makes Go probe for pidfd support now, which uses up a PID
@@ -136,7 +136,7 @@ func (c *Container) launcherCommand(status *os.File) (cmd *exec.Cmd, err error) 
 	}
 	cmd = &exec.Cmd{Path: "/proc/self/exe", Args: os.Args, Stdin: c.stdin, Stdout: stdout, ExtraFiles: []*os.File{status, stderr}}
 	cmd.Env = slices.Concat([]string{
-		StageVariable + "=" + StageLauncher, dirVariable + "=" + dir, fmt.Sprint(meterVariable, "=", c.Meter),
+		child.StageVariable + "=" + child.StageLauncher, dirVariable + "=" + dir, fmt.Sprint(meterVariable, "=", c.Meter),
 		fmt.Sprint(memoryVariable, "=", c.Limits.Memory), fmt.Sprint(fileSizeVariable, "=", fileSize),
 	}, numbered(argumentVariable, arguments), numbered(environmentVariable, environment))
 	return cmd, nil

@@ -33,7 +33,7 @@ type tree struct {
 const treePollInterval = 100 * time.Millisecond
 
 // watch waits for the command to exit, and then kills its descendants. The limits apply to all processes together.
-func (t *tree) watch(progress func(uint64)) (Result, error) {
+func (t *tree) watch(progress func(uint64)) (child.Result, error) {
 	t.core.number = int(t.Core)
 	locksFailed := make(chan error, 1)
 	if t.locks != nil {
@@ -48,10 +48,10 @@ func (t *tree) watch(progress func(uint64)) (Result, error) {
 		case begun := <-ended:
 			left := t.killAll()
 			if !begun {
-				return Result{}, child.ErrNotStarted
+				return child.Result{}, child.ErrNotStarted
 			}
 			if exceeded != nil {
-				return Result{}, exceeded
+				return child.Result{}, exceeded
 			}
 			return t.result(left)
 		case exceeded = <-locksFailed:
@@ -100,10 +100,10 @@ func (t *tree) isHelper(m member) bool {
 	return strings.Contains(command, ".resource_tracker import main") || strings.Contains(command, ".forkserver import main")
 }
 
-func (t *tree) result(left int) (Result, error) {
+func (t *tree) result(left int) (child.Result, error) {
 	work := uint64(max(t.worked, t.finished()+t.lost))
 	if t.relay.over.Load() && work <= t.Limits.Work {
-		return Result{Exit: task.ExitOutputLimit, Work: work, Memory: min(t.seen, t.Limits.Memory)}, nil
+		return child.Result{Exit: task.ExitOutputLimit, Work: work, Memory: min(t.seen, t.Limits.Memory)}, nil
 	}
 	end, err := t.program.result(work)
 	end.Left = left

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/addons/containers/filters"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
-	"github.com/sheafgrid/sheaf/internal/sandbox/seccomp"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -22,12 +22,12 @@ const pollInterval = 50 * time.Millisecond
 const heldLater = 4 << 20
 
 // supervise installs the supervisor's seccomp filter, and watches the program until it exits.
-func (p *program) supervise(started func(int) error, progress func(uint64)) (Result, error) {
-	if err := seccomp.Supervisor(p.cmd.Process.Pid, p.image != nil, p.locks != nil).Install(); err != nil {
-		return Result{}, unsupported("%w", err)
+func (p *program) supervise(started func(int) error, progress func(uint64)) (child.Result, error) {
+	if err := filters.Supervisor(p.cmd.Process.Pid, p.image != nil, p.locks != nil).Install(); err != nil {
+		return child.Result{}, unsupported("%w", err)
 	}
 	if err := started(int(p.Landlock)); err != nil {
-		return Result{}, err
+		return child.Result{}, err
 	}
 	if p.image != nil {
 		return (&tree{program: p}).watch(progress)
@@ -37,7 +37,7 @@ func (p *program) supervise(started func(int) error, progress func(uint64)) (Res
 
 // watch waits for an executable to exit, and kills it when it exceeds a limit. A program with several threads is paused
 // as needed to use one core on average.
-func (p *program) watch(progress func(uint64)) (Result, error) {
+func (p *program) watch(progress func(uint64)) (child.Result, error) {
 	defer p.stat.Close()
 	defer p.pages.Close()
 	ended := p.ended()
@@ -50,7 +50,7 @@ func (p *program) watch(progress func(uint64)) (Result, error) {
 		select {
 		case begun := <-ended:
 			if !begun {
-				return Result{}, child.ErrNotStarted
+				return child.Result{}, child.ErrNotStarted
 			}
 			spent := p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime() - time.Duration(p.Spent)
 			return p.result(max(most, uint64(max(0, spent))))
@@ -64,7 +64,7 @@ func (p *program) watch(progress func(uint64)) (Result, error) {
 		if err := p.checkLimits(); err != nil {
 			_ = p.cmd.Process.Kill()
 			<-ended
-			return Result{}, err
+			return child.Result{}, err
 		}
 		most = max(most, work)
 		switch {
@@ -120,14 +120,14 @@ func (p *program) cpuTime() (uint64, error) {
 }
 
 // result returns the exit status and resource usage of a program that has exited.
-func (p *program) result(work uint64) (Result, error) {
+func (p *program) result(work uint64) (child.Result, error) {
 	state := p.cmd.ProcessState
 	status, ok := state.Sys().(syscall.WaitStatus)
 	usage, ok2 := state.SysUsage().(*syscall.Rusage)
 	if !ok || !ok2 {
-		return Result{}, errors.New("the program's exit status is unknown")
+		return child.Result{}, errors.New("the program's exit status is unknown")
 	}
-	end := Result{Work: work, Memory: uint64(usage.Maxrss) << 10}
+	end := child.Result{Work: work, Memory: uint64(usage.Maxrss) << 10}
 	// A peak this low may be the launcher's. Only the polled value counts then, which is 0 if the program exited at once.
 	if end.Memory <= p.Held+heldLater {
 		end.Memory = 0
@@ -138,7 +138,7 @@ func (p *program) result(work uint64) (Result, error) {
 		return end, nil
 	}
 	if end.Exit, ok = exitOf(status); !ok {
-		return Result{}, fmt.Errorf("%w: the program was killed: either its memory limit is too low for it to start, or this machine is low on memory", child.ErrDied)
+		return child.Result{}, fmt.Errorf("%w: the program was killed: either its memory limit is too low for it to start, or this machine is low on memory", child.ErrDied)
 	}
 	return end, nil
 }

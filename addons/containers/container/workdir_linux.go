@@ -45,7 +45,7 @@ func (c *Container) planMirrors() (err error) {
 		_, err = c.home.addImage(c.root, dir[1:])
 	}
 	c.linkFromParent()
-	c.work.chooseCopies(WorkCopies, c.Args)
+	c.work.chooseCopies(workCopies, c.Args)
 	c.home.chooseCopies(homeCopies, nil)
 	return err
 }

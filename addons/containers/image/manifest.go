@@ -13,18 +13,18 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // ErrImage is wrapped by every refusal of an image. The text says what to do instead.
-var ErrImage = errors.New("the image")
+var ErrImage = imagedir.ErrImage
 
 func refuse(format string, args ...any) error {
 	return fmt.Errorf("%w %s", ErrImage, fmt.Sprintf(format, args...))
@@ -55,11 +55,8 @@ type Manifest struct {
 	Pinned bool   `json:"pinned,omitempty"` // the image's libraries always use their code for x86-64 level 3
 }
 
-// Layer is a blob: a tar archive, compressed by gzip or zstd.
-type Layer struct {
-	Blob task.Digest `json:"blob"`
-	Size int64       `json:"size"`
-}
+// Layer is a compressed tar archive.
+type Layer = imagedir.Layer
 
 // manifestHeader is the format of the first line, which holds the version.
 const manifestHeader = "sheaf image %d\n"

@@ -5,7 +5,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -17,21 +16,16 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 )
 
-// What an unpacked image's folder holds.
-const (
-	RootName = "root" // the files
-	sizeName = "size" // Manifest.Unpacked, in decimal
-)
-
-// Unfinished begins the name of a folder that is being unpacked or removed. Only a killed process leaves one.
-const Unfinished = "new-"
+// RootName is the subdirectory of an unpacked image that holds its files.
+const RootName = "root"
 
 // Unpack makes the folder dir, with the image's files under RootName: whole and on the disk, or not at all. It takes
 // layers from open, one at a time. Errors wrap ErrImage where the image is to blame.
-func Unpack(ctx context.Context, m *Manifest, dir string, open func(Layer) (io.ReadCloser, error)) error {
-	work, err := os.MkdirTemp(filepath.Dir(dir), Unfinished+"*")
+func Unpack(ctx context.Context, m *Manifest, dir string, open imagedir.OpenLayer) error {
+	work, err := os.MkdirTemp(filepath.Dir(dir), imagedir.Unfinished+"*")
 	if err != nil {
 		return err
 	}
@@ -49,34 +43,30 @@ func Unpack(ctx context.Context, m *Manifest, dir string, open func(Layer) (io.R
 	return nil
 }
 
+// Describe decodes a manifest for a client's cache.
+func Describe(manifest []byte) (*imagedir.Image, error) {
+	m, err := Decode(manifest)
+	if err != nil {
+		return nil, err
+	}
+	return &imagedir.Image{
+		Name: m.Files(), Layers: m.Layers, Unpacked: m.Unpacked, Disk: m.Needs().Disk,
+		Unpack: func(ctx context.Context, dir string, open imagedir.OpenLayer) error { return Unpack(ctx, m, dir, open) },
+	}, nil
+}
+
 // UnpackBriefly is Unpack for a folder that goes again at once, whatever becomes of this.
-func UnpackBriefly(ctx context.Context, m *Manifest, dir string, open func(Layer) (io.ReadCloser, error)) error {
+func UnpackBriefly(ctx context.Context, m *Manifest, dir string, open imagedir.OpenLayer) error {
 	if err := os.Mkdir(dir, everybody); err != nil {
 		return err
 	}
 	return fill(ctx, m, dir, open)
 }
 
-// Discard takes a folder's name from it at once, so that half an image is never taken for a whole one. The caller
-// removes the folder that it returns, which takes seconds.
-func Discard(dir string) (string, error) {
-	to := filepath.Join(filepath.Dir(dir), Unfinished+rand.Text())
-	return to, os.Rename(dir, to)
-}
-
-// Size is how many bytes a folder that Unpack made takes, at most.
-func Size(dir string) (int64, error) {
-	text, err := os.ReadFile(filepath.Join(dir, sizeName))
-	if err != nil {
-		return 0, err
-	}
-	return strconv.ParseInt(string(text), 10, 64)
-}
-
-func fill(ctx context.Context, m *Manifest, dir string, open func(Layer) (io.ReadCloser, error)) error {
+func fill(ctx context.Context, m *Manifest, dir string, open imagedir.OpenLayer) error {
 	files := filepath.Join(dir, RootName)
 	err := errors.Join(os.Mkdir(files, everybody), os.Chmod(files, everybody), os.Chmod(dir, everybody),
-		os.WriteFile(filepath.Join(dir, sizeName), strconv.AppendInt(nil, m.Unpacked, 10), 0o600))
+		os.WriteFile(filepath.Join(dir, imagedir.SizeName), strconv.AppendInt(nil, m.Unpacked, 10), 0o600))
 	if err != nil {
 		return err
 	}

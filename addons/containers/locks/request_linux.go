@@ -11,13 +11,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/sheafgrid/sheaf/internal/sandbox/seccomp"
+	"github.com/sheafgrid/sheaf/addons/containers/filters"
 )
 
 // request is a call with its arguments. For flock, only the descriptor of the lock is set.
 type request struct {
 	lock
-	call     *seccomp.Call
+	call     *filters.Call
 	borrowed int          // the supervisor's duplicate of the descriptor
 	argument unix.Flock_t // of fcntl
 }
@@ -25,7 +25,7 @@ type request struct {
 // lockTypes holds fcntl's constant for each mode.
 var lockTypes = []int16{unlocked: unix.F_UNLCK, shared: unix.F_RDLCK, exclusive: unix.F_WRLCK}
 
-func newRequest(call *seccomp.Call, processes *os.Root) (*request, error) {
+func newRequest(call *filters.Call, processes *os.Root) (*request, error) {
 	r := &request{call: call}
 	r.fd = int(int32(call.Args[0]))
 	status, _ := processes.ReadFile(fmt.Sprint(call.Thread, "/status"))

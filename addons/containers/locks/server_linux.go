@@ -9,12 +9,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/sheafgrid/sheaf/internal/sandbox/seccomp"
+	"github.com/sheafgrid/sheaf/addons/containers/filters"
 )
 
 // Server answers a task's calls of flock, and of fcntl with F_GETLK, F_SETLK or F_SETLKW.
 type Server struct {
-	listener  seccomp.Listener
+	listener  filters.Listener
 	processes *os.Root
 	private   []uint64
 
@@ -23,7 +23,7 @@ type Server struct {
 }
 
 // NewServer takes the task's /proc, and the device numbers of the file systems that only this task can reach.
-func NewServer(listener seccomp.Listener, processes *os.Root, private []uint64) *Server {
+func NewServer(listener filters.Listener, processes *os.Root, private []uint64) *Server {
 	return &Server{listener: listener, processes: processes, private: private, ranges: table{isOpen: isOpen}}
 }
 
@@ -59,7 +59,7 @@ func (s *Server) Step() error {
 	return err
 }
 
-func (s *Server) accept(call *seccomp.Call) error {
+func (s *Server) accept(call *filters.Call) error {
 	r, err := newRequest(call, s.processes)
 	switch {
 	case errors.Is(err, unix.EPERM), errors.Is(err, unix.EACCES), errors.Is(err, unix.ENOSYS):

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/containers"
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
@@ -82,7 +84,7 @@ func CheckNative(ctx context.Context, dir string) Finding {
 	allowed := err == nil && len(r.Native) > 0
 	command, err := sandbox.ChildCommand()
 	if err == nil {
-		err = sandbox.Runner{Command: command}.TryNative(ctx)
+		err = containers.TryNative(ctx, sandbox.Runner{Command: command, Native: container.Runtime{}})
 	}
 	switch {
 	case err != nil && allowed:
@@ -93,10 +95,10 @@ func CheckNative(ctx context.Context, dir string) Finding {
 	if !fsutil.IsDir(dir) {
 		dir = os.TempDir()
 	}
-	runner, images := sandbox.Runner{Command: command, Eager: true}, "images"
-	err = runner.TryImage(ctx, dir, 1)
+	runner, images := sandbox.Runner{Command: command, Eager: true, Native: container.Runtime{}}, "images"
+	err = containers.TryImage(ctx, runner, dir, 1)
 	if err == nil {
-		images, err = "images of version 2", runner.TryImage(ctx, dir, 2)
+		images, err = "images of version 2", containers.TryImage(ctx, runner, dir, 2)
 	}
 	switch {
 	case err != nil && allowed:

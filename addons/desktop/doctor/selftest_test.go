@@ -7,13 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/lab/wine"
 )
 
 func TestMain(m *testing.M) {
-	if child := sandbox.Child(os.Args[1:]); child != nil {
+	if child := (sandbox.Extensions{Native: container.Runtime{}}).Child(os.Args[1:]); child != nil {
 		os.Exit(child(os.Stdin, os.Stdout))
 	}
 	m.Run()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/sheafgrid/sheaf/addons/containers"
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -20,9 +21,9 @@ type Probes struct{ Native, Image, Image2 func() error }
 // NewProbes returns probes that each run once, when first needed. dir is the client's data directory.
 func NewProbes(ctx context.Context, r sandbox.Runner, dir string) *Probes {
 	return &Probes{
-		Native: sync.OnceValue(func() error { return r.TryNative(ctx) }),
-		Image:  sync.OnceValue(func() error { return r.TryImage(ctx, dir, 1) }),
-		Image2: sync.OnceValue(func() error { return r.TryImage(ctx, dir, 2) }),
+		Native: sync.OnceValue(func() error { return containers.TryNative(ctx, r) }),
+		Image:  sync.OnceValue(func() error { return containers.TryImage(ctx, r, dir, 1) }),
+		Image2: sync.OnceValue(func() error { return containers.TryImage(ctx, r, dir, 2) }),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/diary"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
@@ -18,6 +19,7 @@ import (
 // images, whose failures it reports through say. Call it before Open.
 func (c *Client) Prepare(say func(string)) (err error) {
 	c.Rules, c.Config.Node = filepath.Join(c.Config.Dir, rules.FileName), machine.NodeName()
+	c.Config.DescribeImage = image.Describe
 	c.Config.RunsImages = Announced(say, "Container images", c.Probes.Image)
 	c.Config.RunsImage2 = Announced(say, "Container images of version 2", c.Probes.Image2)
 	c.Diary, err = diary.Open(filepath.Join(c.Config.Dir, diary.FileName))

@@ -241,7 +241,7 @@ func (c *Client) Status() control.Status {
 			out.CacheFailure = s.CacheFailure.Error()
 		}
 		if now := time.Now(); rules.When.Card.Allowed && m.runs && !s.Rules.Left {
-			out.Card = &control.Card{Name: s.Card.Card, InUse: s.Card.InUse(now), Failed: s.Card.Err != nil, Products: s.Card.Products, Text: s.Card.Text(now)}
+			out.Card = describeCard(s.Card, now)
 		}
 		k := control.Cluster{Name: m.address, ID: cmp.Or(m.id, s.Cluster), First: m.id.IsZero(), Weight: rules.WeightOf(m.id), Seconds: had[m.id].Seconds(), Code: s.Reason.Code, Text: s.Reason.Text, Site: pageOf(s.Members, "/")}
 		k.Members, k.Totals = client.URLs(s.Members), s.Totals

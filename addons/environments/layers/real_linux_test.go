@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/addons/environments/resolve"
 	"github.com/sheafgrid/sheaf/addons/environments/tools"
@@ -22,7 +23,7 @@ var long = flag.Bool("long", false, "build real environments from PyPI and conda
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "sandbox-child" {
-		os.Exit(sandbox.ChildMain(os.Stdin, os.Stdout))
+		os.Exit(sandbox.Extensions{Native: container.Runtime{}}.ChildMain(os.Stdin, os.Stdout))
 	}
 	m.Run()
 }
@@ -75,7 +76,7 @@ func checkBytecodeIgnoresHost(t *testing.T, python string) {
 }
 
 func runScript(t *testing.T, img *Image, file string) {
-	runner := sandbox.Runner{Command: []string{must(os.Executable()), "sandbox-child"}, Eager: true}
+	runner := sandbox.Runner{Command: []string{must(os.Executable()), "sandbox-child"}, Eager: true, Native: container.Runtime{}}
 	o, err := runner.Run(t.Context(), sandbox.Request{
 		Module: img.Encode(), Meter: img.Meter(), Image: unpack(t, img),
 		Args:   []string{"/bin/sh", "-xc", string(must(os.ReadFile(file)))},

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
@@ -18,7 +19,7 @@ import (
 var long = flag.Bool("long", false, "also run the tests that build environments from PyPI and conda-forge")
 
 func TestMain(m *testing.M) {
-	child := sandbox.Child(os.Args[1:])
+	child := sandbox.Extensions{Native: container.Runtime{}}.Child(os.Args[1:])
 	if child != nil {
 		os.Exit(child(os.Stdin, os.Stdout))
 	}
@@ -90,7 +91,7 @@ func (m *testImage) run(t testing.TB, seed uint64, command string, env ...string
 	if env != nil {
 		request.Setup = &task.Setup{Env: env}
 	}
-	outcome, err := sandbox.Runner{Command: []string{self, "sandbox-child"}, Eager: true}.Run(t.Context(), request, nil)
+	outcome, err := sandbox.Runner{Command: []string{self, "sandbox-child"}, Eager: true, Native: container.Runtime{}}.Run(t.Context(), request, nil)
 	check(t, err)
 	if outcome.Exit != 0 {
 		t.Fatalf("%s, with seed %d: %s\n%s", command, seed, outcome.Exit, outcome.Diagnostic)

@@ -18,7 +18,7 @@ import (
 // TestMain makes the test binary what the tests run programs in.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "sandbox-child" {
-		os.Exit(sandbox.ChildMain(os.Stdin, os.Stdout))
+		os.Exit(sandbox.Extensions{}.ChildMain(os.Stdin, os.Stdout))
 	}
 	os.Exit(m.Run())
 }

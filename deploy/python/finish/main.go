@@ -22,7 +22,7 @@ const childArgument = "sandbox-child"
 func main() {
 	args := os.Args[1:]
 	if slices.Equal(args, []string{childArgument}) {
-		os.Exit(sandbox.ChildMain(os.Stdin, os.Stdout))
+		os.Exit(sandbox.Extensions{}.ChildMain(os.Stdin, os.Stdout))
 	}
 	if len(args) < 3 || args[0] != "snapshot" && args[0] != "profile" {
 		log.Fatal("usage: finish snapshot|profile IN.wasm OUT.wasm [SCRIPT...]")

@@ -21,7 +21,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if child := sandbox.Child(os.Args[1:]); child != nil {
+	if child := (sandbox.Extensions{}).Child(os.Args[1:]); child != nil {
 		os.Exit(child(os.Stdin, os.Stdout))
 	}
 	os.Exit(m.Run())

@@ -3,7 +3,7 @@
 //
 // The parent configures a child with Prepare and a Group, calls Start, and then uses Pause, StatOf and Kill. A child
 // that runs a program inside its own process isolates itself with Confine. A child that supervises a native program
-// uses some of the same steps, through package container.
+// uses some of the same steps, through the containers add-on.
 package child
 
 import (
@@ -31,9 +31,6 @@ func ThreadLimit(meter uint16) int {
 
 // EagerVariable is the environment variable that tells a child to keep its normal priority.
 const EagerVariable = "SHEAF_EAGER"
-
-// KernelLocksVariable is the environment variable that lets a child fall back to the kernel's file locks.
-const KernelLocksVariable = "SHEAF_KERNEL_LOCKS"
 
 // These errors can end a run of any kind of program. Package sandbox documents them, and exports them to its callers.
 var (

@@ -32,7 +32,7 @@ func TestAChildIsBornInItsGroup(t *testing.T) {
 		if err := exec.Command("unshare", "--user", "--map-root-user", "--mount", "true").Run(); err != nil {
 			t.Skip("this system has no user namespaces:", err)
 		}
-		testBirth(t, dir, func(cmd *exec.Cmd) { container.Prepare(cmd, "") })
+		testBirth(t, dir, func(cmd *exec.Cmd) { container.Runtime{}.Prepare(cmd, "") })
 	})
 }
 

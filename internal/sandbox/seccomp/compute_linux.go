@@ -12,8 +12,8 @@ import (
 // Any other call kills the process, because it is either an attack or a bug worth seeing. With lenient it fails instead:
 // the race detector makes such calls, and works without them.
 func Compute(lenient bool) Filter {
-	f := newFilter()
-	f.always(allow,
+	f := New()
+	f.Always(Allow,
 		unix.SYS_READ, unix.SYS_WRITE, unix.SYS_FUTEX, unix.SYS_MADVISE, unix.SYS_CLOCK_GETTIME, // the frequent ones first
 		unix.SYS_NANOSLEEP, unix.SYS_CLOCK_NANOSLEEP, unix.SYS_RESTART_SYSCALL, unix.SYS_SCHED_YIELD,
 		unix.SYS_EPOLL_CREATE1, unix.SYS_EPOLL_CTL, unix.SYS_EPOLL_PWAIT, unix.SYS_EVENTFD2, unix.SYS_PPOLL, unix.SYS_CLOSE, unix.SYS_FSTAT,
@@ -22,48 +22,48 @@ func Compute(lenient bool) Filter {
 		unix.SYS_GETPID, unix.SYS_GETTID, unix.SYS_GETCPU, unix.SYS_GETRUSAGE, unix.SYS_GETRANDOM, unix.SYS_SCHED_GETAFFINITY,
 		unix.SYS_SET_ROBUST_LIST, unix.SYS_RSEQ, unix.SYS_EXIT, unix.SYS_EXIT_GROUP,
 	)
-	f.signalSelf(unix.SYS_TGKILL, unix.SYS_KILL)                                 // Go uses signals to preempt goroutines and to crash
-	f.when(allow, unix.SYS_MMAP, arg{3, unix.MAP_ANONYMOUS, unix.MAP_ANONYMOUS}) // memory, but no files
-	f.when(allow, unix.SYS_CLONE, newThread)
-	f.manageSelf()
-	f.whenArgIs(deny, unix.SYS_IOCTL, 1, unix.TCGETS) // Rust asks whether standard error is a terminal
+	f.SignalSelf(unix.SYS_TGKILL, unix.SYS_KILL)                                 // Go uses signals to preempt goroutines and to crash
+	f.When(Allow, unix.SYS_MMAP, Arg(3, unix.MAP_ANONYMOUS, unix.MAP_ANONYMOUS)) // memory, but no files
+	f.When(Allow, unix.SYS_CLONE, NewThread())
+	f.ManageSelf()
+	f.WhenArgIs(Deny, unix.SYS_IOCTL, 1, unix.TCGETS) // Rust asks whether standard error is a terminal
 	// Libraries look for files that describe the machine's configuration, and work without them.
-	f.always(deny, unix.SYS_OPENAT, unix.SYS_READLINKAT)
+	f.Always(Deny, unix.SYS_OPENAT, unix.SYS_READLINKAT)
 	if lenient {
-		return f.otherwise(deny)
+		return f.Otherwise(Deny)
 	}
-	return f.otherwise(kill)
+	return f.Otherwise(kill)
 }
 
-// namespaces are the flags of clone that create namespaces.
-const namespaces = unix.CLONE_NEWNS | unix.CLONE_NEWCGROUP | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC |
+// Namespaces are the flags of clone that create namespaces.
+const Namespaces = unix.CLONE_NEWNS | unix.CLONE_NEWCGROUP | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC |
 	unix.CLONE_NEWUSER | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWTIME
 
-// newThread matches a clone that starts a thread in the same namespaces, rather than a process.
-var newThread = arg{0, unix.CLONE_THREAD | namespaces, unix.CLONE_THREAD}
+// NewThread matches a clone that starts a thread in the same namespaces, rather than a process.
+func NewThread() Condition { return Arg(0, unix.CLONE_THREAD|Namespaces, unix.CLONE_THREAD) }
 
-// manageSelf lets a process lower its own limits, and name its threads and mappings. It also hides clone3, whose flags
+// ManageSelf lets a process lower its own limits, and name its threads and mappings. It also hides clone3, whose flags
 // a filter cannot read because they are behind a pointer; the C library then falls back to clone.
-func (f *Filter) manageSelf() {
-	f.always(missing, unix.SYS_CLONE3)
-	f.whenArgIs(allow, unix.SYS_PRLIMIT64, 0, 0)
-	f.whenArgIs(allow, unix.SYS_PRCTL, 0, unix.PR_SET_VMA, unix.PR_SET_NAME)
+func (f *Filter) ManageSelf() {
+	f.Always(Missing, unix.SYS_CLONE3)
+	f.WhenArgIs(Allow, unix.SYS_PRLIMIT64, 0, 0)
+	f.WhenArgIs(Allow, unix.SYS_PRCTL, 0, unix.PR_SET_VMA, unix.PR_SET_NAME)
 }
 
-// signalSelf lets this process use calls to send itself any signal but SIGCONT.
-func (f *Filter) signalSelf(calls ...uintptr) {
+// SignalSelf lets this process use calls to send itself any signal but SIGCONT.
+func (f *Filter) SignalSelf(calls ...uintptr) {
 	pid := uint32(os.Getpid())
 	for _, call := range calls {
-		f.denySIGCONT(call)
-		f.whenArgIs(allow, call, 0, pid)
+		f.DenySIGCONT(call)
+		f.WhenArgIs(Allow, call, 0, pid)
 	}
 }
 
-// denySIGCONT keeps a call from sending SIGCONT, with which a paused task could resume itself.
-func (f *Filter) denySIGCONT(call uintptr) {
+// DenySIGCONT keeps a call from sending SIGCONT, with which a paused task could resume itself.
+func (f *Filter) DenySIGCONT(call uintptr) {
 	signal := uint32(1) // the index of the argument
 	if call == unix.SYS_TGKILL {
 		signal = 2
 	}
-	f.whenArgIs(deny, call, signal, uint32(unix.SIGCONT))
+	f.WhenArgIs(Deny, call, signal, uint32(unix.SIGCONT))
 }

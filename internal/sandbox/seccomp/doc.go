@@ -1,9 +1,5 @@
-// Package seccomp holds the system call filters of all sandbox processes on Linux, so that they can be audited together:
-//
-//   - Compute is for a process that only computes and uses the pipes it already has.
-//   - Executable is for a native program, which may also use the files in its own root directory.
-//   - Image is for the programs of a container image, which may also start each other and communicate.
-//   - Supervisor is for the process that watches a native program or an image.
+// Package seccomp builds and installs system call filters on Linux. It also holds Compute, the filter for a process that
+// runs WebAssembly. The filters for native programs are in addons/containers/filters.
 //
 // Each filter is an allowlist in which the first matching rule applies, so the order of the rules matters.
 package seccomp

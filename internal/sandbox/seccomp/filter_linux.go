@@ -8,25 +8,30 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// action is what the kernel does with a system call.
-type action uint32
+// Action is what the kernel does with a system call.
+type Action uint32
 
+// The actions.
 const (
-	allow   action = unix.SECCOMP_RET_ALLOW
-	kill    action = unix.SECCOMP_RET_KILL_PROCESS
-	notify  action = unix.SECCOMP_RET_USER_NOTIF
-	pretend action = unix.SECCOMP_RET_ERRNO // with errno 0: the call does nothing and reports success
-	deny           = pretend | action(unix.EACCES)
-	missing        = pretend | action(unix.ENOSYS)
+	Allow   Action = unix.SECCOMP_RET_ALLOW
+	kill    Action = unix.SECCOMP_RET_KILL_PROCESS
+	Notify  Action = unix.SECCOMP_RET_USER_NOTIF
+	Pretend Action = unix.SECCOMP_RET_ERRNO // with errno 0: the call does nothing and reports success
+	Deny           = Pretend | Action(unix.EACCES)
+	Missing        = Pretend | Action(unix.ENOSYS)
 )
 
-// fail returns the action that makes a call fail with the given error.
-func fail(e unix.Errno) action { return pretend | action(e) }
+// Fail returns the action that makes a call fail with the given error.
+func Fail(e unix.Errno) Action { return Pretend | Action(e) }
 
-// arg matches if the argument at index, masked, equals want. The kernel reads all the arguments tested here as 32 bits.
-type arg struct{ index, mask, want uint32 }
+// Condition is a test of one argument of a system call.
+type Condition struct{ index, mask, want uint32 }
 
-const allBits = ^uint32(0)
+// Arg matches if the argument at index, masked, equals want. The kernel reads all the arguments tested here as 32 bits.
+func Arg(index, mask, want uint32) Condition { return Condition{index, mask, want} }
+
+// AllBits is the mask that compares a whole argument.
+const AllBits = ^uint32(0)
 
 // Filter is a BPF program that the kernel runs for each system call.
 type Filter []unix.SockFilter
@@ -46,9 +51,9 @@ const (
 	dataArgs = 16 // the lower half of the first argument, on little-endian machines
 )
 
-// newFilter returns the start of every filter: it kills a process that uses another architecture's system calls, and
+// New returns the start of every filter: it kills a process that uses another architecture's system calls, and
 // loads the call's number for the first rule.
-func newFilter() Filter {
+func New() Filter {
 	return Filter{{Code: opLoad, K: dataArch}, {Code: opEqual, K: arch, Jt: 1}, {Code: opReturn, K: uint32(kill)}, {Code: opLoad, K: dataCall}}
 }
 
@@ -57,8 +62,8 @@ func (f *Filter) emit(op uint16, operand uint32, skip int) {
 	*f = append(*f, unix.SockFilter{Code: op, K: operand, Jf: uint8(skip)})
 }
 
-// when adds a rule that applies to a call if all of args match.
-func (f *Filter) when(then action, call uintptr, args ...arg) {
+// When adds a rule that applies to a call if all of args match.
+func (f *Filter) When(then Action, call uintptr, args ...Condition) {
 	var body Filter
 	for i, a := range args {
 		body.emit(opLoad, dataArgs+8*a.index, 0)
@@ -73,22 +78,22 @@ func (f *Filter) when(then action, call uintptr, args ...arg) {
 	*f = append(*f, body...)
 }
 
-// always adds rules that apply to calls whatever their arguments are.
-func (f *Filter) always(then action, calls ...uintptr) {
+// Always adds rules that apply to calls whatever their arguments are.
+func (f *Filter) Always(then Action, calls ...uintptr) {
 	for _, call := range calls {
-		f.when(then, call)
+		f.When(then, call)
 	}
 }
 
-// whenArgIs adds rules that apply to a call if its argument at index has one of the values.
-func (f *Filter) whenArgIs(then action, call uintptr, index uint32, values ...uint32) {
+// WhenArgIs adds rules that apply to a call if its argument at index has one of the values.
+func (f *Filter) WhenArgIs(then Action, call uintptr, index uint32, values ...uint32) {
 	for _, value := range values {
-		f.when(then, call, arg{index, allBits, value})
+		f.When(then, call, Arg(index, AllBits, value))
 	}
 }
 
-// otherwise completes the filter with the action for calls that match no rule.
-func (f Filter) otherwise(then action) Filter {
+// Otherwise completes the filter with the action for calls that match no rule.
+func (f Filter) Otherwise(then Action) Filter {
 	f.emit(opReturn, uint32(then), 0)
 	return f
 }

@@ -1,4 +1,4 @@
-package seccomp
+package filters
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sheafgrid/sheaf/internal/sandbox/seccomp"
 )
 
 // Listener is the file descriptor on which a supervisor receives the calls that a filter has diverted.
@@ -26,9 +28,9 @@ type Call struct {
 // DivertLocks sends requests for file locks by this thread and its descendants to a new listener. It fails with EBUSY
 // if the process already has a listener, as it does under some container managers.
 func DivertLocks() (Listener, error) {
-	f := newFilter()
-	f.fileLocks(notify)
-	f = f.otherwise(allow)
+	f := seccomp.New()
+	fileLocks(&f, seccomp.Notify)
+	f = f.Otherwise(allow)
 	filter := unix.SockFprog{Len: uint16(len(f)), Filter: &f[0]}
 	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER,
 		uintptr(unsafe.Pointer(&filter)))
@@ -38,9 +40,9 @@ func DivertLocks() (Listener, error) {
 	return Listener(fd), nil
 }
 
-func (f *Filter) fileLocks(then action) {
-	f.always(then, unix.SYS_FLOCK)
-	f.whenArgIs(then, unix.SYS_FCNTL, 1, unix.F_GETLK, unix.F_SETLK, unix.F_SETLKW)
+func fileLocks(f *seccomp.Filter, then seccomp.Action) {
+	f.Always(then, unix.SYS_FLOCK)
+	f.WhenArgIs(then, unix.SYS_FCNTL, 1, unix.F_GETLK, unix.F_SETLK, unix.F_SETLKW)
 }
 
 // Receive returns the next call, or nil if there is none yet. It returns io.EOF once no process uses the filter.

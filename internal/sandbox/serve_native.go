@@ -1,37 +1,31 @@
+//go:build !js
+
 package sandbox
 
 import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 
-	"github.com/sheafgrid/sheaf/addons/containers/container"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/internal/sandbox/inputarchive"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// childMain plays the role that this process was started for, and returns its exit code.
-func childMain(stdin io.Reader, stdout io.Writer) int {
-	switch os.Getenv(container.StageVariable) {
-	case container.StageSupervisor:
-		return serve(stdin, stdout, (*session).serveNative)
-	case container.StageLauncher:
-		return container.Launch()
-	}
-	return serve(stdin, stdout, meteredModule)
-}
-
 // serveNative reads and answers a request for an executable or an image. Errors of no known kind reach the parent as
 // ErrEngine (see encodeFailure).
 func (s *session) serveNative() error {
-	if err := container.Init(); err != nil {
+	native := s.extensions.Native
+	if native == nil {
+		return ErrNoRuntime
+	}
+	if err := native.Init(); err != nil {
 		return err
 	}
 	if err := s.readOrder(); err != nil {
 		return err
 	}
-	c, err := container.New(container.Spec{
+	c, err := native.New(child.Spec{
 		Meter: s.Meter, Args: s.Args, Limits: s.Limits, Seed: s.Seed, Stdin: s.Stdin, ProgramBytes: s.programBytes, InputBytes: s.inputBytes(),
 		Env: s.Setup.OrZero().Env, Dirs: s.Setup.OrZero().Dirs,
 	}, s.stdin)
@@ -74,7 +68,7 @@ func (s *session) serveNative() error {
 
 // addInputs copies all inputs into the container: first those that follow the request, then those that must be
 // requested piece by piece.
-func (s *session) addInputs(c *container.Container) error {
+func (s *session) addInputs(c child.Container) error {
 	var pieced []int
 	for i, in := range s.Inputs {
 		if task.CheckPath(in.Path) != nil {
@@ -99,7 +93,7 @@ func (s *session) addInputs(c *container.Container) error {
 }
 
 // addInput copies one input into the container, or the files in it if it is the archive.
-func (s *session) addInput(c *container.Container, in InputFile, content io.Reader) error {
+func (s *session) addInput(c child.Container, in InputFile, content io.Reader) error {
 	add := func(path string, size int64) error {
 		return c.AddInput(path, func(w io.Writer) (int64, error) { return io.CopyN(w, content, size) })
 	}

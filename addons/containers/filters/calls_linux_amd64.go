@@ -1,10 +1,6 @@
-package seccomp
+package filters
 
 import "golang.org/x/sys/unix"
-
-// arch identifies the system call table that the filters use. Calls of the x32 table have the same identifier, but
-// numbers that no filter allows.
-const arch = unix.AUDIT_ARCH_X86_64
 
 // legacyCalls do not exist on newer architectures, but C libraries still use them on amd64.
 var legacyCalls = []uintptr{

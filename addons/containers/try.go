@@ -1,0 +1,63 @@
+package containers
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+
+	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
+	"github.com/sheafgrid/sheaf/internal/sandbox/native"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+var errNoPlatform = fmt.Errorf("%w: they require Linux on amd64 or arm64, but this machine is %s on %s", sandbox.ErrNoNative, runtime.GOOS, runtime.GOARCH)
+
+// TryNative runs the smallest native program. Its error wraps sandbox.ErrNoNative where this machine cannot.
+func TryNative(ctx context.Context, r sandbox.Runner) error {
+	meter := sandbox.NativeMeter()
+	if meter == 0 {
+		return errNoPlatform
+	}
+	return tryHello(ctx, r, sandbox.Request{Module: native.Hello(meter), Meter: meter})
+}
+
+// TryImage unpacks a minimal image under a directory, and runs it. Its error wraps sandbox.ErrNoNative if this machine cannot
+// run images of that version from there.
+func TryImage(ctx context.Context, r sandbox.Runner, folder string, version int) error {
+	if sandbox.NativeMeter() == 0 {
+		return errNoPlatform
+	}
+	program := native.Hello(sandbox.NativeMeter())
+	var layer bytes.Buffer
+	w := tar.NewWriter(&layer)
+	err := w.WriteHeader(&tar.Header{Name: "hello", Mode: 0o755, Size: int64(len(program))})
+	_, err2 := w.Write(program)
+	dir, err3 := os.MkdirTemp(folder, imagedir.Unfinished+"*")
+	defer os.RemoveAll(dir)
+	if err := errors.Join(err, err2, w.Close(), err3); err != nil {
+		return err
+	}
+	m := &image.Manifest{Version: version, Arch: sandbox.NativePlatform().Arch, Unpacked: 1 << 20, Layers: []image.Layer{{Blob: task.Sum(layer.Bytes()), Size: int64(layer.Len())}}}
+	q := sandbox.Request{Module: m.Encode(), Meter: m.Meter(), Args: []string{"/hello"}, Image: filepath.Join(dir, "image")}
+	if err := image.UnpackBriefly(ctx, m, q.Image, func(image.Layer) (io.ReadCloser, error) { return io.NopCloser(&layer), nil }); err != nil {
+		return fmt.Errorf("%w: %w", sandbox.ErrNoNative, err)
+	}
+	return tryHello(ctx, r, q)
+}
+
+func tryHello(ctx context.Context, r sandbox.Runner, q sandbox.Request) error {
+	q.Limits = task.Limits{Work: 1e9, Memory: 64 << 20, Output: 1 << 10, Wall: 60_000}
+	o, err := r.Run(ctx, q, nil)
+	if err == nil && (o.Exit != 0 || len(o.Contents) != 1 || string(o.Contents[0]) != native.HelloLine) {
+		err = fmt.Errorf("%w: the test program gave an unexpected result: %s, with the outputs %.200q", sandbox.ErrNoNative, o.Exit, o.Contents)
+	}
+	return err
+}

@@ -1,0 +1,48 @@
+//go:build !noaddons
+
+package local
+
+import (
+	"context"
+	"os"
+
+	"github.com/sheafgrid/sheaf/addons/containers"
+	"github.com/sheafgrid/sheaf/addons/containers/container"
+	"github.com/sheafgrid/sheaf/addons/gpu"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Go programs that use this package can run containers without setting anything up. That is a released promise, so this
+// file imports add-ons although it belongs to the core. The build tag noaddons leaves it out.
+
+// extensions returns what a sandbox process can do besides running WebAssembly on the CPU.
+func extensions() sandbox.Extensions {
+	return sandbox.Extensions{Native: container.Runtime{}, Card: gpu.Attach}
+}
+
+// addNative lets a runner run the user's own native programs and images.
+func addNative(r *sandbox.Runner, say func(format string, args ...any)) {
+	dir := userdir.Work("images")
+	r.Native = container.Runtime{KernelLocks: true}
+	r.Images = &container.Images{Dir: dir, Unpacking: func(size int64) {
+		say("unpacking %s into %s (first time only)", quantity.BytesText(size), dir)
+	}}
+}
+
+// tryNative runs a minimal executable or image, whichever the meter is for.
+func tryNative(ctx context.Context, r sandbox.Runner, meter uint16) error {
+	if !task.IsImage(meter) {
+		return containers.TryNative(ctx, r)
+	}
+	dir, version := userdir.Work("images"), 1
+	if task.IsImage2(meter) {
+		version = 2
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return containers.TryImage(ctx, r, dir, version)
+}
