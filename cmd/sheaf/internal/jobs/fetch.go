@@ -24,12 +24,12 @@ type fetchCommand struct {
 	Out         string `help:"Directory for the results. It must be new, empty, or from an earlier fetch of the same job." placeholder:"DIR"`
 	OnlyReduced bool   `help:"If the job has a reduction, fetch only its output."`
 	OnlyLast    bool   `help:"If it is a chain, fetch only its last job."`
-	gatherFlag
+	tables.GatherFlag
 	cli.ResultFlags
 }
 
 func (c *fetchCommand) Run(a *app) error {
-	switch err := checkGather(c.Gather, c.Out); {
+	switch err := tables.CheckGather(c.Gather, c.Out); {
 	case err != nil:
 		return err
 	case c.Out != "":
@@ -37,7 +37,7 @@ func (c *fetchCommand) Run(a *app) error {
 	case c.Gather == "":
 		return terminal.Usagef("the results need a directory; add --out DIR or --gather DIR")
 	}
-	return inTemporary(func(dir string) error { return c.fetch(a, dir) })
+	return tables.InTemporary(func(dir string) error { return c.fetch(a, dir) })
 }
 
 // fetch downloads the results into out, which is temporary if --out is not set.
@@ -81,14 +81,14 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	} else if err != nil {
 		return err
 	}
-	var g gatherer
-	if sweep.Rows == nil {
-		g.err = c.gatherFetched(a, &g, f, out)
-	} else {
-		g.err = c.gatherSweep(a, &g, s, sweep, j.Job, out)
+	var g tables.Gatherer
+	if sweep.Rows != nil {
+		g.Sweep(a, s, sweep, j.Job, out, c.Gather)
+	} else if c.Gather != "" {
+		g.Fetched(a.Context, f, out, c.Gather)
 	}
 	report, failures := c.report(j, f), shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}
-	report.Gathered = g.done
+	report.Gathered = g.Done
 	if c.Out == "" {
 		report.Result, report.Table = "", ""
 		a.Print(report)
@@ -100,7 +100,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 		if sweep.Rows == nil { // otherwise a retry may have replaced the failures
 			failures.tell(a, cli.ShowText(j.Job, s.Servers()))
 		}
-		return g.show(a.Say)
+		return g.Show(a.Say)
 	}
 	a.Print(report)
 	what, dir, details := outputsText(f.Files, f.Reduced), c.Out, c.showJob
@@ -111,7 +111,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	failures.tell(a, cli.ShowText(j.Job, s.Servers()))
 	details(a, j, f)
 	a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
-	return g.show(a.Say)
+	return g.Show(a.Say)
 }
 
 // lastJob returns the job that ends a chain.

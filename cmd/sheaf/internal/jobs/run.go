@@ -29,7 +29,7 @@ type runCommand struct {
 	jobFlags
 	Out   string `help:"Keep all outputs in this directory, as sheaf job fetch does." placeholder:"DIR"`
 	Cores int    `help:"How many tasks run at a time. Default: one for each core." placeholder:"N"`
-	gatherFlag
+	tables.GatherFlag
 	tables.Flags
 }
 
@@ -47,7 +47,7 @@ type localRun struct {
 	files  bool        // there are output files that the user may still ask for
 	failed bool        // a task of an ordinary job has failed
 
-	gathered gatherer
+	gathered tables.Gatherer
 	warnings local.Warnings
 }
 
@@ -94,7 +94,7 @@ func (c *runCommand) Run(a *app) error {
 	case *local.Job:
 		err = r.job(work)
 		if err == nil {
-			err = r.gathered.show(r.Say)
+			err = r.gathered.Show(r.Say)
 		}
 	case *local.Chain:
 		err = r.chain(work)
@@ -106,6 +106,21 @@ func (c *runCommand) Run(a *app) error {
 	err = cmp.Or(err, work.Close(err != nil || r.files))
 	if err == nil && r.failed {
 		return terminal.Told(terminal.ExitTaskErrors)
+	}
+	return err
+}
+
+// chooseGather applies --gather, which overrides the job files and covers a chain's final steps.
+func (r *localRun) chooseGather(plan *publisher.ChainPlan) (err error) {
+	final := publisher.FinalSteps(&plan.Chain)
+	for i, file := range r.steps {
+		if r.Gather != "" {
+			file.Gather = ""
+			if slices.Contains(final, plan.Chain.Steps[i].Name) {
+				file.Gather = r.Gather
+			}
+		}
+		err = cmp.Or(err, tables.CheckGather(file.Gather, r.Out))
 	}
 	return err
 }
@@ -210,7 +225,12 @@ func (r *localRun) finishRun(t table.Table, job *local.Job, root, reduced task.D
 	r.Report = tables.Report{Job: job.ID, ResultRoot: root, ReduceRoot: reduced, Reused: &job.Reused, Runtime: publisher.RuntimeOf(&job.Spec)}
 	err := r.Finish(t, job.Spec.Name, string(publisher.Done))
 	if err == nil {
-		r.printReport(r.gatherJob(job))
+		if file := r.steps[0]; file.Gather != "" && r.Out != "" {
+			r.gathered.Step(r.a, file, r.Out)
+		} else if file.Gather != "" {
+			r.gathered.Unsaved(r.a, file, job)
+		}
+		r.printReport()
 	}
 	r.Say("Result root:  %s", root)
 	if !reduced.IsZero() {
@@ -219,9 +239,9 @@ func (r *localRun) finishRun(t table.Table, job *local.Job, root, reduced task.D
 	return err
 }
 
-// printReport prints the JSON report once the files have been gathered. It keeps gatherErr for the end of the command.
-func (r *localRun) printReport(gatherErr error) {
-	r.gathered.err, r.Report.Gathered = gatherErr, r.gathered.done
+// printReport prints the JSON report once the files have been gathered.
+func (r *localRun) printReport() {
+	r.Report.Gathered = r.gathered.Done
 	r.a.Print(&r.Report)
 }
 

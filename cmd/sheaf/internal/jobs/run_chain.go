@@ -55,7 +55,12 @@ func (r *localRun) chain(c *local.Chain) error {
 	r.Say("")
 	err := r.FinishChain(c.Folder, true)
 	if err == nil {
-		r.printReport(r.gatherChain(c))
+		for i, file := range r.steps {
+			if job := c.LastJob(c.Folder.Chain.Steps[i].Name); c.Stop == nil && job != nil && file.Gather != "" {
+				r.gathered.Step(r.a, file, job.Dir)
+			}
+		}
+		r.printReport()
 	}
 	if r.reused > 0 {
 		r.Say("%d of %s came from an earlier run.", r.reused, terminal.Plural(r.jobs, "job"))
@@ -76,7 +81,7 @@ func (r *localRun) chain(c *local.Chain) error {
 	} else if r.files {
 		r.Say("The last result is stored temporarily in %s. Use --out DIR to keep all results.", c.Folder.ResultDir())
 	}
-	err = cmp.Or(err, r.gathered.show(r.Say))
+	err = cmp.Or(err, r.gathered.Show(r.Say))
 	if step := c.FailedFinalStep(); step != "" {
 		r.tellFailure(c, step)
 		return cmp.Or(err, terminal.Told(terminal.ExitTaskErrors))

@@ -131,7 +131,7 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 	}
 	a.Print(result)
 	a.Say("Submitted %s of project %s as job %s: %s.", plan.Chain.Name, plan.Project, id, what)
-	showHowToGather(a, file, id, s.Servers())
+	tables.ShowHowToGather(a, file, id, s.Servers())
 	if c.Within > 0 {
 		a.Say("The cluster has agreed to finish it within %s.", terminal.MillisText(uint64(c.Within.Milliseconds())))
 	}
