@@ -12,6 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -38,7 +39,7 @@ type FindJob func(name string) (task.JobID, error)
 func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all int64)) (*ChainPlan, error) {
 	p := &ChainPlan{Project: c.Project, Chain: task.Chain{Name: c.Name}, Warnings: slices.Clone(c.warnings)}
 	if f := c.Job(); f != nil {
-		job, err := f.plan(ctx, tell)
+		job, err := f.planner(software.Memo{}).plan(ctx, tell)
 		if err != nil {
 			return nil, err
 		}
@@ -54,10 +55,9 @@ func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all 
 		}
 		p.Chain.Steps = append(p.Chain.Steps, task.Step{Name: c.names[f], After: links, Rounds: f.Step.Rounds, UntilEnough: f.Step.UntilEnough, Partial: f.Step.Partial})
 	}
-	read, stored := memo{}, map[task.Digest]bool{}
+	read, stored := software.Memo{}, map[task.Digest]bool{}
 	for i, f := range c.Steps {
-		f.memo = read
-		job, err := f.plan(ctx, tell)
+		job, err := f.planner(read).plan(ctx, tell)
 		if err != nil {
 			return nil, err
 		}
@@ -160,7 +160,7 @@ func (p *ChainPlan) add(job *Plan, stored map[task.Digest]bool) {
 			continue
 		}
 		p.Versions[i].Asked = p.Versions[i].Asked || v.Asked
-		if v.image != nil && v.image.fallback == nil { // this step cannot do without version 2
+		if v.image != nil && v.image.Fallback == nil { // this step cannot do without version 2
 			p.Versions[i].image = v.image
 		}
 	}
@@ -206,20 +206,4 @@ func (p *ChainPlan) MaxTasks() (n uint64) {
 		n += s.Job.Count(0) * uint64(max(1, s.Rounds))
 	}
 	return n
-}
-
-// memo holds what was made of files, for the other steps of a chain. A nil memo holds nothing.
-type memo map[string]any
-
-// once makes what has a key, unless that was done before.
-func once[T any](m memo, build func() (T, error), key ...any) (T, error) {
-	name := fmt.Sprintf("%#v", key)
-	if made, ok := m[name].(T); ok {
-		return made, nil
-	}
-	made, err := build()
-	if err == nil && m != nil {
-		m[name] = made
-	}
-	return made, err
 }

@@ -10,11 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/addons/containers/image"
-	"github.com/sheafgrid/sheaf/addons/python/argparse"
-	"github.com/sheafgrid/sheaf/addons/python/pysource"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/publisher/params"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -40,13 +38,12 @@ type CommandLine struct {
 	Out   string   // the value of --out, for a warning if the script has that option too
 }
 
-// commandLine stands in messages where a job file's path would.
-const commandLine = "command line"
+const commandLine = software.CommandLine
 
 // JobFile is the job file that says the same, in the absolute folder dir. Its messages name no lines.
 func (c CommandLine) JobFile(dir string) (*JobFile, error) {
-	source, modules := (&JobFile{Dir: dir, Program: c.Program}).scriptSources(context.Background())
-	script, code := argparse.Read(source, modules, len(c.Packages) > 0), pysource.Code(source, modules)
+	f := &JobFile{Path: commandLine, Dir: dir}
+	script := parserOf(context.Background(), &software.Job{Reporter: reporter{f}, Dir: dir, Main: software.Program{Name: c.Program}, Packages: c.Packages})
 	c, notes := c.withSweptOptions(script)
 	grid, args, err := params.ParseGrid(slices.Concat(c.Args, c.Flags))
 	if err != nil {
@@ -59,7 +56,7 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, mistakes := parseJobFile(text, commandLine, dir)
+	mistakes := newReader().parse(text, f)
 	for _, in := range c.Inputs {
 		if strings.ContainsAny(filepath.Base(in), "*?") && !fsutil.Exists(f.local(in)) { // Windows shells pass wildcards on
 			return f.unless([]Mistake{{Text: fmt.Sprintf("--input %s: wildcards are not expanded; name the directory, or repeat --input for each file", clip(in))}})
@@ -78,13 +75,13 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 	if err := c.placeParameters(f, script); err != nil {
 		return nil, err
 	}
-	c.checkTakenFlags(f, script, code)
-	c.checkHeader(f, script, code)
+	script.CheckTakenFlags(f.Args, c.Out, c.Table, c.Inputs)
+	c.checkHeader(f, script)
 	if f.Image != "" && len(args) > 0 {
 		f.Command, f.Args = f.Args, nil
 	}
 	for _, doubt := range append(notes, params.Doubts(slices.Concat(c.Args, c.Flags))...) {
-		f.doubtf("%s", doubt)
+		reporter{f}.Doubt("%s", doubt)
 	}
 	clear(f.lines)
 	for i := range mistakes {
@@ -101,7 +98,7 @@ func (c CommandLine) keys() any {
 		"name": strings.TrimSuffix(base, filepath.Ext(base)), "program": c.Program, "app": cmp.Or(appName(c.Program), "program"),
 		"collect": task.CollectTable, "split": object{"range": object{"to": 1, "step": 1}},
 	}
-	if image.Is(c.Program) {
+	if isImage(c.Program) {
 		keys["image"] = c.Program
 		delete(keys, "program")
 	}

@@ -21,6 +21,13 @@
 // have ended when it returns. Except to build an environment, the package opens no connection.
 // It holds no key, and never deletes what it did not write.
 //
+// # From a job file to a plan
+//
+// A JobFile only describes a job. A yamlReader fills it in (jobfile*.go), also for a CommandLine, and a planner turns it
+// into a Plan (plan*.go). The planner handles programs, inputs and limits itself. For scripts, environments and container
+// images it asks add-ons, in the terms of package software. Only addons.go imports them. A program that is built with
+// the tag noaddons plans compiled programs as usual, and refuses jobs that need an add-on.
+//
 // # A fetched folder
 //
 //	manifest.json          what was fetched: Manifest as JSON

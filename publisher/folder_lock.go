@@ -3,9 +3,11 @@ package publisher
 import (
 	"context"
 
-	"github.com/sheafgrid/sheaf/addons/environments/lock"
 	"github.com/sheafgrid/sheaf/task"
 )
+
+// savedLockName is the file in a fetched folder that lists the packages of the job's environment.
+const savedLockName = "sheaf.lock"
 
 // saveLock writes the lock of a job that ran in an environment.
 func (f *fetcher) saveLock(ctx context.Context) error {
@@ -20,17 +22,17 @@ func (f *fetcher) saveLock(ctx context.Context) error {
 	if got := task.Sum(b); got != in.Blob {
 		return wrongAnswer("expected digest %s, got %s", in.Blob, got)
 	}
-	return f.dir.write(lock.FileName, false, b)
+	return f.dir.write(savedLockName, false, b)
 }
 
 // checkLock compares a saved lock with the specification. Older versions of Sheaf save none.
 func (v *verifier) checkLock(ctx context.Context, spec *task.JobSpec, expected map[string]bool) {
-	_, err := v.root.Lstat(lock.FileName)
+	_, err := v.root.Lstat(savedLockName)
 	if err != nil || spec == nil || spec.Lock() == nil {
 		return
 	}
-	expected[lock.FileName] = true
-	if in := spec.Lock(); checkFile(ctx, v.root, lock.FileName, &task.OutputFile{Size: in.Size, Digest: in.Blob}) != nil {
-		v.report.add(lock.FileName, "the file does not match the job's specification")
+	expected[savedLockName] = true
+	if in := spec.Lock(); checkFile(ctx, v.root, savedLockName, &task.OutputFile{Size: in.Size, Digest: in.Blob}) != nil {
+		v.report.add(savedLockName, "the file does not match the job's specification")
 	}
 }

@@ -114,26 +114,12 @@ func (g *Gathering) addCalls(job *JobFolder) error {
 // GatherPlace returns the Gathering.Place for the job, or nil. A task has a single directory, whereas a script in a
 // subdirectory can write both to the current directory and beside itself.
 func (f *JobFile) GatherPlace(ctx context.Context) func(string) string {
-	dir := f.scriptSubdir()
-	if dir == "" {
-		return nil
-	}
-	script := f.scriptPaths(ctx)
-	return func(name string) string {
-		if script.BesideScript(name) {
-			return path.Join(filepath.ToSlash(dir), name)
-		}
-		return name
-	}
+	return scriptsOf(f.job()).Outputs(ctx).Place
 }
 
 // GatherWarning returns a warning if GatherPlace cannot tell where some files belong, and otherwise "".
 func (f *JobFile) GatherWarning(ctx context.Context) string {
-	dir := f.scriptSubdir()
-	if dir == "" || !f.scriptPaths(ctx).MayMisplace() {
-		return ""
-	}
-	return fmt.Sprintf("%s writes files beside itself under names that are known only at run time, so they may be gathered outside %s; move them there afterwards", f.Program, dir)
+	return scriptsOf(f.job()).Outputs(ctx).Warning
 }
 
 // pythonCache is the directory from which Python loads compiled modules in place of their source.

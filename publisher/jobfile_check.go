@@ -14,9 +14,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -140,8 +140,7 @@ func (f *JobFile) written(key string) string {
 // fail is an error about one key of the file. A %w in the format makes errors.Is find what is behind it.
 func (f *JobFile) fail(key, format string, args ...any) error {
 	err := fmt.Errorf(format, args...)
-	m := Mistake{Line: f.line(key), Text: f.written(key) + ": " + err.Error(), err: err}
-	return &JobFileError{Path: f.Path, Mistakes: []Mistake{m}}
+	return reporter{f}.Reject(key, err, f.written(key)+": "+err.Error())
 }
 
 // inputs takes each input as a path, which is also its name under /in, or as a mapping of both.
@@ -197,11 +196,11 @@ func (r *yamlReader) inPath(at string, n *yaml.Node, file string) string {
 	if err := task.CheckPath(p); err != nil && p != "." {
 		if slashes := strings.ReplaceAll(p, `\`, "/"); task.CheckPath(slashes) == nil {
 			r.Fail(n, "%s: %s contains a backslash; write %s if it separates directories, or otherwise {path: %s, file: %s}",
-				at, clip(file), clip(slashes), nameFor(p), yamlText(clip(file)))
+				at, clip(file), clip(slashes), nameFor(p), yamlfile.Quote(clip(file)))
 			return p
 		}
 		r.Fail(n, "%s: %q cannot be used as a path under /in; set the path explicitly, as in {path: %s, file: %s}",
-			at, clip(file), nameFor(p), yamlText(clip(file)))
+			at, clip(file), nameFor(p), yamlfile.Quote(clip(file)))
 	}
 	return p
 }
@@ -217,21 +216,10 @@ func nameFor(p string) string {
 	name = strings.Trim(name, " .")
 	for _, s := range []string{name, "input-" + name} {
 		if task.CheckPath(s) == nil && name != "" {
-			return yamlText(s)
+			return yamlfile.Quote(s)
 		}
 	}
 	return "input"
-}
-
-// plainText needs no quotes within brackets of YAML.
-var plainText = lazyregexp.New(`^[\pL\pN_./][\pL\pN_./ -]*$`)
-
-// yamlText is text as a job file holds it.
-func yamlText(s string) string {
-	if plainText.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", "''") + "'"
 }
 
 // ParseWork reads counted instructions, such as 20G.
@@ -249,7 +237,7 @@ func ParseDuration(s string) (task.Millis, error) {
 	return task.Millis(d.Milliseconds()), err
 }
 
-func clip(s string) string { return quantity.Clip(s, 80) }
+func clip(s string) string { return software.Clip(s) }
 
 // ErrJobFile is wrapped by every error about what a job file says.
 var ErrJobFile = errors.New("job file cannot be used")

@@ -1,20 +1,14 @@
 package publisher
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // imageMemory is what a task in an image may take, in bytes, where its job file does not say: libraries for linear
@@ -88,73 +82,9 @@ func (f *JobFile) inCommand(text string) string {
 	return fmt.Sprintf("%s%s[%d]%s", found[1], key, i, text[len(found[0]):])
 }
 
-// planImage makes the image the job's program.
-func (f *JobFile) planImage(ctx context.Context, p *Plan, tell func(read, all int64)) (Blob, uint16, error) {
-	path := f.local(f.Image)
-	saved, err := once(f.memo, func() (*image.Saved, error) { return image.Read(ctx, path, tell) }, "image", path)
-	if errors.Is(err, image.ErrImage) {
-		return Blob{}, 0, f.imageError("image", err)
-	} else if err != nil {
-		return Blob{}, 0, f.fileError("image", f.Image, err)
+func (r *yamlReader) imageVersion(n *yaml.Node, f *JobFile) int {
+	if n != nil && f.Image == "" {
+		r.Fail(n, "image_version: this key applies only to jobs with an image; remove it")
 	}
-	if len(f.Command) == 0 {
-		p.Spec.Args = saved.Command(f.Args, strings.NewReplacer("{", "{{", "}", "}}").Replace)
-	}
-	if len(p.Spec.Args) == 0 {
-		return Blob{}, 0, f.fail("image", "%s has no default command; add a line such as\n  command: [Rscript, fit.R]", clip(f.Image))
-	}
-	choice, err := saved.Choose(f.imageUse(ctx, p.Spec.Args))
-	if err != nil {
-		return Blob{}, 0, f.imageError("image_version", err)
-	}
-	saved = choice.Saved
-	if choice.Gain != "" {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s: Using image version 2, so that tasks can %s. Volunteers need a recent client for it. "+
-			"Set image_version in the job file to choose yourself.", f.Image, choice.Gain))
-	}
-	p.image = &imageChoice{gain: choice.Gain, fallback: choice.Fallback}
-	err = f.checkCommand(saved, "command", p.Spec.Args[0], append([]InputFile{{Path: f.Split.Lines.Path}}, f.Inputs...))
-	if d := f.Reduce; err == nil && d != nil && len(d.Command) > 0 {
-		err = f.checkCommand(saved, "reduce.command", d.Command[0], d.Inputs)
-	}
-	if err != nil {
-		return Blob{}, 0, err
-	}
-	for i, l := range saved.Layers {
-		what := fmt.Sprintf("layer %d of %s", i+1, f.Image)
-		p.add(Blob{Digest: l.Blob, Size: l.Size, What: what, File: path, open: func(ctx context.Context) (io.ReadCloser, error) {
-			return saved.Open(ctx, l)
-		}})
-	}
-	p.Spec.Image = saved.Needs()
-	for _, remark := range saved.Remarks() {
-		p.Warnings = append(p.Warnings, f.Image+": "+remark)
-	}
-	return memoryBlob("image "+f.Image, path, saved.Encode()), saved.Meter(), nil
-}
-
-func (f *JobFile) checkCommand(saved *image.Saved, key, name string, inputs []InputFile) error {
-	if strings.ContainsAny(name, "{}") || strings.Contains(name, task.ResultsDir+"/") {
-		return nil // only each task knows
-	}
-	if key == "command" && task.NewSetup(f.Env, nil, "").Sets("PATH") {
-		return nil // likewise
-	}
-	var paths []string
-	for _, in := range slices.DeleteFunc(inputs, func(in InputFile) bool { return in.Path == "" }) {
-		paths = append(paths, in.Path)
-	}
-	if f.line(key) == 0 {
-		key = "image"
-	}
-	return f.imageError(key, saved.CheckCommand(name, paths))
-}
-
-// imageError names the file in what was said of "the image".
-func (f *JobFile) imageError(key string, err error) error {
-	if err == nil {
-		return nil
-	}
-	text := key + ": " + strings.Replace(err.Error(), image.ErrImage.Error(), clip(f.Image), 1)
-	return &JobFileError{Path: f.Path, Mistakes: []Mistake{{Line: f.line(key), Text: text, err: errors.Join(err, ErrProgram)}}}
+	return int(r.unsigned("image_version", n, 0, 1, 2, "2"))
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
-	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher/numeric"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -241,29 +240,6 @@ func (r *yamlReader) tolerance(n *yaml.Node) (t numeric.Tolerance) {
 	t.ULPs = r.unsigned("compare.numeric.ulps", k["ulps"], 0, 0, 1<<52, "4")
 	return t
 }
-
-func (f *JobFile) planCompare(p *Plan, second func(key, name, app string, limits task.Limits) (task.Digest, uint16, error)) (err error) {
-	c, to := f.Compare, p.Spec.Compare
-	switch {
-	case c == nil:
-		return nil
-	case !c.Numeric:
-		to.Program, to.Meter, err = second("compare.program", c.Program, c.App, c.Limits)
-		return err
-	}
-	built, err := buildProgram(numeric.Program(), wasm.ProgramRules(uint32(c.Limits.Memory/task.WasmPage)))
-	if err != nil {
-		return f.fail("compare.limits.memory", "the numeric comparison program cannot run with this limit: %w", err)
-	}
-	blob := memoryBlob("numeric comparison program", "", built.Module)
-	to.Program, to.Meter = blob.Digest, built.Meter
-	p.add(blob)
-	p.Versions = append(p.Versions, Version{App: c.App, Program: blob.Digest, Meter: built.Meter})
-	return nil
-}
-
-// yamlReader reads a job file. Values with mistakes are zero, or what holds where nothing is said.
-type yamlReader struct{ yamlfile.Reader }
 
 // keys are the values of a mapping of which all keys are known.
 func (r *yamlReader) keys(path string, n *yaml.Node, example string, known ...string) map[string]*yaml.Node {

@@ -8,8 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/sheafgrid/sheaf/addons/containers/image"
-	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // Requirements describes the software that a job needs. The zero value means that the job names none.
@@ -26,7 +25,7 @@ type Requirements struct {
 
 // Given reports whether the job asks for particular software.
 func (r Requirements) Given() bool {
-	return r.File != "" || r.Packages != nil || r.Lock != nil || r.Python != "" || r.Native
+	return software.Requirements(r).Given()
 }
 
 // With returns r combined with other, which takes precedence. A file in other replaces r's file and packages.
@@ -70,5 +69,5 @@ func (r *yamlReader) requirements(n *yaml.Node) (q Requirements) {
 
 // IsCommand reports whether a program on the command line names a command of the environment, rather than a file.
 func (r Requirements) IsCommand(program string) bool {
-	return r.Given() && environments.Interpreter(program) == "" && filepath.Base(program) == program && filepath.Ext(program) != ".wasm" && !image.Is(program)
+	return r.Given() && software.Interpreter(program) == "" && filepath.Base(program) == program && filepath.Ext(program) != ".wasm" && !isImage(program)
 }

@@ -35,20 +35,12 @@ func (c *ChainFile) Reads(plan *ChainPlan, path string) bool {
 
 // namedFiles returns the paths in a job file, as written. Some may be empty.
 func (f *JobFile) namedFiles() []string {
-	names, inputs := append([]string{f.Program, f.Image, f.Runtime, f.Requirements.File, f.Split.Lines.File}, f.Packages...), f.Inputs
+	j := f.job()
+	names := append([]string{f.Program, j.Reduce.Name, j.Proof.Name, j.Compare.Name, f.Image, f.Runtime, f.Requirements.File, f.Split.Lines.File}, f.Packages...)
 	if f.Split.Table != nil {
 		names = append(names, f.Split.Table.File)
 	}
-	if f.Reduce != nil {
-		names, inputs = append(names, f.Reduce.Program), slices.Concat(inputs, f.Reduce.Inputs)
-	}
-	if f.Proof != nil {
-		names = append(names, f.Proof.Program)
-	}
-	if f.Compare != nil {
-		names = append(names, f.Compare.Program)
-	}
-	for _, in := range inputs {
+	for _, in := range slices.Concat(j.Main.Inputs, j.Reduce.Inputs) {
 		names = append(names, in.File)
 	}
 	return names

@@ -52,17 +52,17 @@ type packer struct {
 }
 
 // pack returns the plan with the packing that the job file asks for.
-func (f *JobFile) pack(ctx context.Context, plan *Plan) (*Plan, error) {
+func (pl *planner) pack(ctx context.Context, plan *Plan) (*Plan, error) {
 	p := packer{plan: plan, rows: plan.Spec.Count(0)}
-	if f.Split.Table != nil {
-		p.blobs = f.Split.Table.read.Blob
+	if pl.Split.Table != nil {
+		p.blobs = pl.Split.Table.read.Blob
 	}
-	if f.ChunkSize <= 1 || !f.canPack() || p.rows < 2 || p.rows > table.MaxRows {
+	if pl.ChunkSize <= 1 || !pl.canPack() || p.rows < 2 || p.rows > table.MaxRows {
 		return plan, nil
 	}
-	size, err := f.ChunkSize, error(nil)
+	size, err := pl.ChunkSize, error(nil)
 	if size == ChunkAuto {
-		size, err = p.choose(ctx, f.try)
+		size, err = p.choose(ctx, pl.try)
 	}
 	if err != nil || size <= 1 {
 		return plan, err
@@ -73,15 +73,15 @@ func (f *JobFile) pack(ctx context.Context, plan *Plan) (*Plan, error) {
 	}
 	switch {
 	case err == nil:
-		if !f.Checked {
-			packed.Spec.Check = f.Check
+		if !pl.Checked {
+			packed.Spec.Check = pl.Check
 			packed.Spec.Check = cheapest(&packed.Spec)
 		}
 		return packed, nil
-	case f.ChunkSize == ChunkAuto:
+	case pl.ChunkSize == ChunkAuto:
 		return plan, nil
 	}
-	return nil, &JobFileError{Path: f.Path, Mistakes: []Mistake{f.mistake(err)}}
+	return nil, &JobFileError{Path: pl.Path, Mistakes: []Mistake{pl.mistake(err)}}
 }
 
 // build returns a plan for n rows, chosen by pick, with at most size rows in each task.

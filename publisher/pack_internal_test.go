@@ -54,7 +54,7 @@ func TestChunkSize(t *testing.T) {
 func TestPackedRowsAreRetriedUntilAlone(t *testing.T) {
 	const rows, culprit = 1000, 997
 	for _, size := range []uint64{2, 7, 100, 256, 257, 900, 1 << 40} {
-		first, err := (&JobFile{Checked: true, ChunkSize: size, Split: SplitFile{Kind: task.SplitGrid}}).pack(t.Context(), &Plan{Spec: gridSpec(rows)})
+		first, err := (&JobFile{Checked: true, ChunkSize: size, Split: SplitFile{Kind: task.SplitGrid}}).planner(nil).pack(t.Context(), &Plan{Spec: gridSpec(rows)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +126,7 @@ func echoRows(t *testing.T, p *Plan, fatal string) []table.Row {
 }
 
 func TestExtendKeepsThePacking(t *testing.T) {
-	first, err := (&JobFile{Checked: true, ChunkSize: 7, Split: SplitFile{Kind: task.SplitGrid}}).pack(t.Context(), &Plan{Spec: gridSpec(10)})
+	first, err := (&JobFile{Checked: true, ChunkSize: 7, Split: SplitFile{Kind: task.SplitGrid}}).planner(nil).pack(t.Context(), &Plan{Spec: gridSpec(10)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/numeric"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
-	"github.com/sheafgrid/sheaf/task/sheaves"
 	"github.com/sheafgrid/sheaf/validation"
 )
 
@@ -30,11 +30,11 @@ type Plan struct {
 
 	Environment *Environment // nil unless one was built
 
-	image         *imageChoice // nil unless the job has its own image
-	publish       []string     // the private packages that may be uploaded
-	unpacked      *Plan        // of a packed plan
-	optionalSetup bool         // see NeedsSetup
-	modules       []string     // the paths of the modules that its scripts import
+	image         *software.Image // nil unless the job has its own image
+	publish       []string        // the private packages that may be uploaded
+	unpacked      *Plan           // of a packed plan
+	optionalSetup bool            // see NeedsSetup
+	modules       []string        // the paths of the modules that its scripts import
 }
 
 // Version is a build of an app that must be published before the job is submitted (protocol.Publish).
@@ -44,7 +44,7 @@ type Version struct {
 	Meter   uint16
 	Asked   bool // somebody asked for the contract that Meter names
 
-	image *imageChoice // see FitOldCluster
+	image *software.Image // see FitOldCluster
 }
 
 // maxTaskInputs bounds the inputs of a task together, in bytes: volunteers' sandboxes hold them in memory.
@@ -62,78 +62,96 @@ func (f *JobFile) PlanTelling(ctx context.Context, tell func(read, all int64)) (
 	if f.Step != nil {
 		return nil, fmt.Errorf("%w: %s has rounds or depends on another job, but only a standalone job can be used here", ErrJobFile, f.Path)
 	}
-	return f.plan(ctx, tell)
+	return f.planner(software.Memo{}).plan(ctx, tell)
 }
 
-func (f *JobFile) plan(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
-	own, err := f.prepared(ctx)
-	if err != nil {
+// planner turns a job file into a Plan. It works on a copy, whose limits and tools it adapts to the job's software.
+type planner struct {
+	JobFile
+	memo        software.Memo
+	environment *software.Environment // set by chooseSoftware, if the job needs one
+}
+
+func (f *JobFile) planner(memo software.Memo) *planner {
+	pl := &planner{JobFile: *f, memo: memo}
+	pl.Reduce, pl.Proof, pl.Compare, pl.doubts = clone(f.Reduce), clone(f.Proof), clone(f.Compare), slices.Clip(f.doubts)
+	return pl
+}
+
+func clone[T any](p *T) *T {
+	if p == nil {
+		return nil
+	}
+	return new(*p)
+}
+
+func (pl *planner) plan(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
+	if err := pl.chooseSoftware(ctx); err != nil {
 		return nil, err
 	}
-	return own.planPrepared(ctx, tell)
+	return pl.assemble(ctx, tell)
 }
 
-func (f *JobFile) planPrepared(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
-	p := &Plan{Project: f.Project, Spec: f.spec(), Keep: f.Keep, Strict: f.Check.Bound > 0}
-	for _, d := range f.doubts {
-		if f.Path != commandLine && d.Line > 0 {
-			d.Text = fmt.Sprintf("%s:%d: %s", f.Path, d.Line, d.Text)
+// assemble reads the job's programs and inputs, once its software has been chosen.
+func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
+	p := &Plan{Project: pl.Project, Spec: pl.spec(), Keep: pl.Keep, Strict: pl.Check.Bound > 0}
+	for _, d := range pl.doubts {
+		if pl.Path != commandLine && d.Line > 0 {
+			d.Text = fmt.Sprintf("%s:%d: %s", pl.Path, d.Line, d.Text)
 		}
 		p.Warnings = append(p.Warnings, d.Text)
 	}
-	scripts, err := f.scripts(ctx, p)
+	runtime, err := pl.loadRuntime(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := f.planPrograms(ctx, p, scripts, tell); err != nil {
+	if err := pl.planPrograms(ctx, p, runtime, tell); err != nil {
 		return nil, err
 	}
-	p.add(f.Split.blobs()...)
+	p.add(pl.Split.blobs()...)
 	// What can be told at once comes before files are read, which may take an hour.
-	lines, err := f.openLines()
+	lines, err := pl.openLines()
 	if err != nil {
 		return nil, err
 	}
 	defer lines.close()
-	all, err := f.inputSizes()
+	all, err := pl.inputSizes()
 	if err != nil {
 		return nil, err
 	}
-	if scripts != nil {
-		if err := scripts.attach(ctx); err != nil {
-			return nil, err
-		}
+	if err := pl.attachToRuntime(ctx, p, runtime); err != nil {
+		return nil, err
 	}
 	read := int64(0)
 	count := func(n int) { read += int64(n); tell(read, all+lines.size()) }
-	archive, err := f.planTaskInputs(ctx, p, count)
+	archive, err := pl.planTaskInputs(ctx, p, count)
 	if err != nil {
 		return nil, err
 	}
-	if err := f.planSetup(ctx, p, archive); err != nil {
+	if err := pl.planSetup(ctx, p, archive); err != nil {
 		return nil, err
 	}
-	if f.Reduce != nil {
-		if err := f.planInputs(ctx, p, "reduce.inputs", f.Reduce.Inputs, &p.Spec.Reduce.Inputs, func(int) {}); err != nil {
+	if pl.Reduce != nil {
+		if err := pl.planInputs(ctx, p, "reduce.inputs", pl.Reduce.Inputs, &p.Spec.Reduce.Inputs, func(int) {}); err != nil {
 			return nil, err
 		}
 	}
 	if lines != nil {
-		if err := f.planLines(ctx, p, lines, count); err != nil {
+		if err := pl.planLines(ctx, p, lines, count); err != nil {
 			return nil, err
 		}
 	}
-	if !f.Checked {
+	if !pl.Checked {
 		p.Spec.Check = cheapest(&p.Spec)
 	}
-	if err := f.lastRound(&p.Spec).Validate(); err != nil {
-		return nil, &JobFileError{Path: f.Path, Mistakes: []Mistake{f.mistake(err)}}
+	if err := pl.lastRound(&p.Spec).Validate(); err != nil {
+		return nil, &JobFileError{Path: pl.Path, Mistakes: []Mistake{pl.mistake(err)}}
 	}
 	if n := len(protocol.EncodeSpec(&p.Spec)); n > protocol.MaxSpec {
 		return nil, fmt.Errorf("%w: %s: the specification is %d bytes, but the limit is %d; move long lists to a file and use split.lines",
-			ErrJobFile, f.Path, n, protocol.MaxSpec)
+			ErrJobFile, pl.Path, n, protocol.MaxSpec)
 	}
-	return f.pack(ctx, p)
+	return pl.pack(ctx, p)
 }
 
 // add keeps a blob unless its bytes are there already.
@@ -145,43 +163,43 @@ func (p *Plan) add(blobs ...Blob) {
 	}
 }
 
-func (f *JobFile) planPrograms(ctx context.Context, p *Plan, scripts *scripts, tell func(read, all int64)) (err error) {
+func (pl *planner) planPrograms(ctx context.Context, p *Plan, runtime shipped, tell func(read, all int64)) (err error) {
 	var program Blob
 	var meter uint16
 	switch {
-	case f.environment != nil:
-		program, meter, err = f.planEnvironment(ctx, p)
-	case f.Image != "":
-		program, meter, err = f.planImage(ctx, p, tell)
+	case pl.environment != nil:
+		program, meter, err = pl.planEnvironment(ctx, p)
+	case pl.Image != "":
+		program, meter, err = pl.planImage(ctx, p, tell)
 	default:
-		program, meter, err = f.program("program", f.Program, f.Limits, scripts)
+		program, meter, err = pl.program("program", pl.Program, pl.Limits, runtime)
 	}
 	if err != nil {
 		return err
 	}
 	p.add(program)
 	p.Spec.Program, p.Spec.Meter = program.Digest, meter
-	p.Versions = []Version{{App: f.App, Program: program.Digest, Meter: meter, Asked: f.Contract != "", image: p.image}}
+	p.Versions = []Version{{App: pl.App, Program: program.Digest, Meter: meter, Asked: pl.Contract != "", image: p.image}}
 	second := func(key, name, app string, limits task.Limits) (task.Digest, uint16, error) {
-		other, meter, err := f.program(key, name, limits, scripts)
+		other, meter, err := pl.program(key, name, limits, runtime)
 		if err != nil {
 			return task.Digest{}, 0, err
 		}
 		p.add(other)
 		if !slices.ContainsFunc(p.Versions, func(v Version) bool { return v.Program == other.Digest }) {
-			p.Versions = append(p.Versions, Version{App: app, Program: other.Digest, Meter: meter, Asked: f.Contract != ""})
+			p.Versions = append(p.Versions, Version{App: app, Program: other.Digest, Meter: meter, Asked: pl.Contract != ""})
 		}
 		return other.Digest, meter, nil
 	}
-	if x := f.Proof; x != nil {
+	if x := pl.Proof; x != nil {
 		if p.Spec.Prove.Program, p.Spec.Prove.Meter, err = second("check.proof", x.Program, x.App, x.Limits); err != nil {
 			return err
 		}
 	}
-	if err := f.planCompare(p, second); err != nil {
+	if err := pl.planCompare(p, second); err != nil {
 		return err
 	}
-	if x := f.Reduce; f.reducesInImage() {
+	if x := pl.Reduce; pl.reducesInImage() {
 		p.Spec.Reduce.Program, p.Spec.Reduce.Meter = program.Digest, meter
 	} else if x != nil {
 		p.Spec.Reduce.Program, p.Spec.Reduce.Meter, err = second("reduce.program", x.Program, x.App, x.Limits)
@@ -189,23 +207,47 @@ func (f *JobFile) planPrograms(ctx context.Context, p *Plan, scripts *scripts, t
 	return err
 }
 
-// program is a program as it is signed and shipped, and its meter.
-func (f *JobFile) program(key, name string, limits task.Limits, scripts *scripts) (Blob, uint16, error) {
-	if cpython.IsScript(name) {
-		return scripts.program(key, limits)
+func (pl *planner) planCompare(p *Plan, second func(key, name, app string, limits task.Limits) (task.Digest, uint16, error)) (err error) {
+	c, to := pl.Compare, p.Spec.Compare
+	switch {
+	case c == nil:
+		return nil
+	case !c.Numeric:
+		to.Program, to.Meter, err = second("compare.program", c.Program, c.App, c.Limits)
+		return err
 	}
-	path := f.local(name)
-	p, err := once(f.memo, func() (shipped, error) {
+	built, err := buildProgram(numeric.Program(), wasm.ProgramRules(uint32(c.Limits.Memory/task.WasmPage)))
+	if err != nil {
+		return pl.fail("compare.limits.memory", "the numeric comparison program cannot run with this limit: %w", err)
+	}
+	blob := memoryBlob("numeric comparison program", "", built.Module)
+	to.Program, to.Meter = blob.Digest, built.Meter
+	p.add(blob)
+	p.Versions = append(p.Versions, Version{App: c.App, Program: blob.Digest, Meter: built.Meter})
+	return nil
+}
+
+// program returns the blob that is signed for a program, and its meter. For a script, that is the runtime.
+func (pl *planner) program(key, name string, limits task.Limits, runtime shipped) (Blob, uint16, error) {
+	if cpython.IsScript(name) {
+		if need := uint64(runtime.Info.Memory.Min) * task.WasmPage; need > limits.Memory {
+			return Blob{}, 0, pl.fail(key, "the script %w: Python needs %s of memory to start, but the limit is %s; raise limits.memory",
+				ErrProgram, quantity.BytesText(int64(need)), quantity.BytesText(int64(limits.Memory)))
+		}
+		return runtime.blob, runtime.Under(pl.Contract).Meter, nil
+	}
+	path := pl.local(name)
+	p, err := software.Once(pl.memo, func() (shipped, error) {
 		p, err := BuildProgram(path, limits.Memory)
 		return ship("program "+name, path, p), err
 	}, "program", path, limits.Memory)
 	switch {
 	case errors.Is(err, ErrProgram):
-		return Blob{}, 0, f.fail(key, "%q %w", clip(name), err)
+		return Blob{}, 0, pl.fail(key, "%q %w", clip(name), err)
 	case err != nil:
-		return Blob{}, 0, f.fileError(key, name, err)
+		return Blob{}, 0, pl.fileError(key, name, err)
 	}
-	return p.blob, p.Under(f.Contract).Meter, nil
+	return p.blob, p.Under(pl.Contract).Meter, nil
 }
 
 // shipped is a program with its blob.
@@ -222,21 +264,21 @@ func ship(what, path string, p *Program) shipped {
 }
 
 // openLines looks at the file that is split by its lines, if there is one.
-func (f *JobFile) openLines() (*list, error) {
-	if f.Split.Kind != task.SplitLines {
+func (pl *planner) openLines() (*list, error) {
+	if pl.Split.Kind != task.SplitLines {
 		return nil, nil
 	}
-	l := &f.Split.Lines
-	text, err := openList(l.File, f.local(l.File), l.PerTask, l.Header)
+	l := &pl.Split.Lines
+	text, err := openList(l.File, pl.local(l.File), l.PerTask, l.Header)
 	if err != nil {
-		return nil, f.fileError("split.lines.file", l.File, err)
+		return nil, pl.fileError("split.lines.file", l.File, err)
 	}
 	return text, nil
 }
 
 // inputRoom is what the inputs of a task may have together, in bytes.
-func (f *JobFile) inputRoom() int64 {
-	if f.Split.Kind == task.SplitLines {
+func (pl *planner) inputRoom() int64 {
+	if pl.Split.Kind == task.SplitLines {
 		return maxTaskInputs - MaxLineRange
 	}
 	return maxTaskInputs
@@ -244,17 +286,17 @@ func (f *JobFile) inputRoom() int64 {
 
 // inputSizes makes sure that the inputs are there, each under a name of its own on every system, and not too large, and
 // adds them up. (Coordinators refuse names that are the same but for case.)
-func (f *JobFile) inputSizes() (all int64, err error) {
-	names := map[string]bool{task.FoldName(f.Split.Lines.Path): true}
-	for i, in := range f.Inputs {
+func (pl *planner) inputSizes() (all int64, err error) {
+	names := map[string]bool{task.FoldName(pl.Split.Lines.Path): true}
+	for i, in := range pl.Inputs {
 		name := task.FoldName(in.Path)
 		if names[name] {
-			return 0, f.fail(fmt.Sprintf("inputs[%d]", i), "the path %q differs from another input's only in case or Unicode normalization; give one of them a different path", clip(in.Path))
+			return 0, pl.fail(fmt.Sprintf("inputs[%d]", i), "the path %q differs from another input's only in case or Unicode normalization; give one of them a different path", clip(in.Path))
 		}
 		names[name] = true
-		file, local, err := openInput(f.local(in.File), f.inputRoom()-all)
+		file, local, err := openInput(pl.local(in.File), pl.inputRoom()-all)
 		if err != nil {
-			return 0, f.fileError(fmt.Sprintf("inputs[%d]", i), in.File, err)
+			return 0, pl.fileError(fmt.Sprintf("inputs[%d]", i), in.File, err)
 		}
 		_ = file.Close() // it was not even read
 		all += local.size
@@ -268,18 +310,18 @@ type hashed struct {
 	pieces task.PieceList
 }
 
-func (f *JobFile) planInputs(ctx context.Context, p *Plan, key string, files []InputFile, to *[]task.Input, count counter) error {
-	left := f.inputRoom()
+func (pl *planner) planInputs(ctx context.Context, p *Plan, key string, files []InputFile, to *[]task.Input, count counter) error {
+	left := pl.inputRoom()
 	for i, in := range files {
-		file, err := once(f.memo, func() (h hashed, err error) {
-			h.Blob, h.pieces, err = fileBlob(ctx, "input "+in.File, f.local(in.File), left, count)
+		file, err := software.Once(pl.memo, func() (h hashed, err error) {
+			h.Blob, h.pieces, err = fileBlob(ctx, "input "+in.File, pl.local(in.File), left, count)
 			return h, err
-		}, "input", f.local(in.File))
+		}, "input", pl.local(in.File))
 		if err == nil && file.Size > left { // an earlier step had more room for it
 			_, _, err = openInput(file.File, left)
 		}
 		if err != nil {
-			return f.fileError(fmt.Sprintf("%s[%d]", key, i), in.File, err)
+			return pl.fileError(fmt.Sprintf("%s[%d]", key, i), in.File, err)
 		}
 		left -= file.Size
 		*to = append(*to, p.input(in.Path, file.Blob, file.pieces))
@@ -306,40 +348,17 @@ func (p *Plan) memoryInput(path string, content []byte) task.Input {
 	return p.input(path, memoryBlob(path, "", content), pieces.List())
 }
 
-func (f *JobFile) planLines(ctx context.Context, p *Plan, text *list, count counter) error {
-	l := f.Split.Lines
+func (pl *planner) planLines(ctx context.Context, p *Plan, text *list, count counter) error {
+	l := pl.Split.Lines
 	x, blobs, notes, err := text.blobs(ctx, count)
 	if err != nil {
-		return f.fileError("split.lines.file", l.File, err)
+		return pl.fileError("split.lines.file", l.File, err)
 	}
 	p.Blobs = append(p.Blobs, blobs[1:]...) // pages differ from one another: each names its offsets
 	p.add(blobs[0])
 	p.Spec.Split, p.Header = x.Split(l.Path), l.Header
 	p.Warnings = append(p.Warnings, notes...)
 	return nil
-}
-
-func (f *JobFile) local(name string) string {
-	name = filepath.FromSlash(name)
-	if !filepath.IsAbs(name) {
-		name = filepath.Join(f.Dir, name)
-	}
-	return fsutil.Find(name)
-}
-
-// fileError says of a file that cannot be read where it was looked for.
-func (f *JobFile) fileError(key, name string, err error) error {
-	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		return err
-	}
-	path := f.local(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		if filepath.IsAbs(filepath.FromSlash(name)) || f.Path == commandLine {
-			return f.fail(key, "cannot find %s (%w)", path, fs.ErrNotExist)
-		}
-		return f.fail(key, "cannot find %s; the path %q is relative to the job file's directory (%w)", path, clip(name), fs.ErrNotExist)
-	}
-	return f.fail(key, "%q (%s) cannot be used: %w", clip(name), path, err)
 }
 
 // defaultBound is the bound of a job whose file does not say how results are checked, where it lets more than
@@ -381,76 +400,4 @@ func Executions(check task.Check, tasks uint64) float64 {
 		executions += (rate(streak) - rate(validation.Experienced)) / each
 	}
 	return executions
-}
-
-// Lots draws the lots of jobs with a bound again: by them it was decided which results others had to confirm.
-type Lots struct {
-	Drawn   uint64 // lots that were drawn again
-	Waiting uint64 // that cannot be, as yet
-	Checked uint64 // accepted results that others confirmed, or that were settled
-
-	keys map[uint32]*validation.Lots // of the epochs whose keys are public
-}
-
-// Add adds the key of an epoch.
-func (l *Lots) Add(epoch uint32, key task.Digest) {
-	if l.keys == nil {
-		l.keys = map[uint32]*validation.Lots{}
-	}
-	l.keys[epoch] = validation.NewLots(key[:])
-}
-
-// Check draws the lot of one task's result. It is an error if the result should have been confirmed by others, and was
-// not. A rate is only ever raised while a result is not final, so the last one, which the sheaf has, says all.
-func (l *Lots) Check(s *sheaves.Sheaf, i uint64) error {
-	t := s.Task(i)
-	if t.Fail != 0 {
-		return nil // it has no result
-	}
-	results, agreed, referee := 0, 0, false
-	for _, a := range t.Attempts {
-		if a.End.HasResult() {
-			results++
-		}
-		if a.End.Right() {
-			agreed++
-			referee = referee || a.Vote.Epoch == 0
-		}
-	}
-	x := &t.Audit
-	if x.Settled && results > 1 || agreed > 1 {
-		l.Checked++
-	}
-	if x.Settled {
-		if results < 2 && !referee {
-			return errors.New("the result is marked as settled, but no second host returned a result")
-		}
-		return nil
-	}
-	if x.First < 1 || x.First > len(t.Attempts) || !t.Attempts[x.First-1].End.Right() || t.Attempts[x.First-1].Vote.Epoch == 0 {
-		return errors.New("no spot-check draw was made for its result")
-	}
-	rate := validation.Rate(x.Rate)
-	if least := validation.LeastRate(x.Stratum); rate < least {
-		return fmt.Errorf("the spot-check probability was %s, below the minimum of %s", percent(rate), percent(least))
-	}
-	first := &t.Attempts[x.First-1]
-	key := l.keys[first.Vote.Epoch]
-	if key == nil {
-		l.Waiting++
-		return nil
-	}
-	l.Drawn++
-	lot := key.Draw(&validation.Entry{
-		Job: s.Job, Level: s.Level, Index: i, Attempt: first.ID, Host: s.Hosts[first.Host],
-		Exit: first.Result.Exit, Output: first.Result.Output, Nonce: first.Vote.Nonce,
-	})
-	if need := max(2, int(x.Need)); lot.Check < rate && agreed < need {
-		return fmt.Errorf("its result was drawn for a spot check (%s, below %s): %d hosts had to agree on it, but only %d did", percent(lot.Check), percent(rate), need, agreed)
-	}
-	return nil
-}
-
-func percent(r validation.Rate) string {
-	return fmt.Sprintf("%.2f %%", 100*float64(r)/float64(validation.Always))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox/inputarchive"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -40,37 +41,37 @@ func (f *JobFile) splitInputs(others int) (listed, packed []InputFile) {
 }
 
 // planTaskInputs adds the inputs of level 0, and returns the path of their archive if they need one.
-func (f *JobFile) planTaskInputs(ctx context.Context, p *Plan, count counter) (archive string, err error) {
-	listed, packed := f.splitInputs(len(p.Spec.Inputs))
-	err = f.planInputs(ctx, p, "inputs", listed, &p.Spec.Inputs, count)
+func (pl *planner) planTaskInputs(ctx context.Context, p *Plan, count counter) (archive string, err error) {
+	listed, packed := pl.splitInputs(len(p.Spec.Inputs))
+	err = pl.planInputs(ctx, p, "inputs", listed, &p.Spec.Inputs, count)
 	if err != nil || len(packed) == 0 {
 		return "", err
 	}
-	if err := f.checkPackedPaths(packed, p.Spec.Inputs); err != nil {
+	if err := pl.checkPackedPaths(packed, p.Spec.Inputs); err != nil {
 		return "", err
 	}
-	room := f.inputRoom()
+	room := pl.inputRoom()
 	for _, in := range p.Spec.Inputs {
 		room -= in.Size
 	}
-	a, err := once(f.memo, func() (hashed, error) { return f.archive(ctx, packed, count) }, "archive", packed)
+	a, err := software.Once(pl.memo, func() (hashed, error) { return pl.archive(ctx, packed, count) }, "archive", packed)
 	switch {
 	case err != nil:
 		return "", err
 	case a.Size > room:
-		return "", f.fail("inputs", "together with their names, the files exceed the limit of %s; leave some out", quantity.BytesText(f.inputRoom()))
+		return "", pl.fail("inputs", "together with their names, the files exceed the limit of %s; leave some out", quantity.BytesText(pl.inputRoom()))
 	}
 	p.Spec.Inputs = append(p.Spec.Inputs, p.input(archivePath, a.Blob, a.pieces))
 	return archivePath, nil
 }
 
 // checkPackedPaths applies the rules for paths that coordinators cannot check, because they never open an archive.
-func (f *JobFile) checkPackedPaths(packed []InputFile, listed []task.Input) error {
-	paths := []string{f.Split.Lines.Path}
-	if f.Proof != nil {
+func (pl *planner) checkPackedPaths(packed []InputFile, listed []task.Input) error {
+	paths := []string{pl.Split.Lines.Path}
+	if pl.Proof != nil {
 		paths = append(paths, task.ProofDir)
 	}
-	if f.readsResults() {
+	if pl.readsResults() {
 		paths = append(paths, task.ResultsDir)
 	}
 	for _, in := range listed {
@@ -78,7 +79,7 @@ func (f *JobFile) checkPackedPaths(packed []InputFile, listed []task.Input) erro
 	}
 	for _, in := range packed {
 		if err := task.CheckPath(in.Path); err != nil {
-			return f.fail("inputs", "%w", err)
+			return pl.fail("inputs", "%w", err)
 		}
 		paths = append(paths, in.Path)
 	}
@@ -89,7 +90,7 @@ func (f *JobFile) checkPackedPaths(packed []InputFile, listed []task.Input) erro
 	for _, name := range paths {
 		for at := name; at != path.Dir(at); at = path.Dir(at) {
 			if uses[at] > 1 || uses[at] == 1 && at != name {
-				return f.fail("inputs", "/in/%s is used by another input or reserved for results; give %q another path", at, name)
+				return pl.fail("inputs", "/in/%s is used by another input or reserved for results; give %q another path", at, name)
 			}
 		}
 	}
@@ -97,14 +98,14 @@ func (f *JobFile) checkPackedPaths(packed []InputFile, listed []task.Input) erro
 }
 
 // archive hashes the archive of some files, without writing it to disk.
-func (f *JobFile) archive(ctx context.Context, inputs []InputFile, count counter) (hashed, error) {
+func (pl *planner) archive(ctx context.Context, inputs []InputFile, count counter) (hashed, error) {
 	var a archiveReader
 	var entries []inputarchive.File
 	size := int64(0)
 	for _, in := range inputs {
-		file, local, err := openLocal(f.local(in.File))
+		file, local, err := openLocal(pl.local(in.File))
 		if err != nil {
-			return hashed{}, f.fileError("inputs", in.File, err)
+			return hashed{}, pl.fileError("inputs", in.File, err)
 		}
 		_ = file.Close() // it was not read
 		size += local.size

@@ -4,22 +4,20 @@ import (
 	"fmt"
 	"path"
 	"strings"
-
-	"github.com/sheafgrid/sheaf/addons/python/pysource"
 )
 
 var forwardSlashes = strings.NewReplacer(`\\`, "/", `\`, "/")
 
-// backslashWarnings reports the first argument, parameter or string in the code that is a Windows path to an input.
+// backslashWarnings reports the first of the texts that is a Windows path to an input.
 // A task cannot open such a path, and a pattern such as data\*.csv silently matches nothing.
-func (f *JobFile) backslashWarnings(code string, inputs []string) []string {
+func backslashWarnings(texts, inputs []string) []string {
 	known := map[string]bool{}
 	for _, name := range inputs {
 		for ; name != "." && !known[name]; name = path.Dir(name) {
 			known[name] = true
 		}
 	}
-	for _, text := range append(f.scriptValues(), pysource.Literal.FindAllString(code, -1)...) {
+	for _, text := range texts {
 		text = strings.Trim(text[strings.IndexByte(text, '=')+1:], `"`)
 		fixed := forwardSlashes.Replace(text)
 		name := path.Clean(fixed)

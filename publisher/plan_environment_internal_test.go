@@ -21,7 +21,7 @@ func TestRetryInAnEnvironmentKeepsItsLimits(t *testing.T) {
 func TestDerivedPlansNeedConsent(t *testing.T) {
 	old := gridSpec(4)
 	plan := &Plan{Spec: old, Environment: &Environment{Packages: []Package{{Name: "lab", Private: "./lab"}}}}
-	packed, err := (&JobFile{ChunkSize: 2, Checked: true, Split: SplitFile{Kind: task.SplitGrid}}).pack(t.Context(), plan)
+	packed, err := (&JobFile{ChunkSize: 2, Checked: true, Split: SplitFile{Kind: task.SplitGrid}}).planner(nil).pack(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
 	}

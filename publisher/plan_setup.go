@@ -3,84 +3,72 @@ package publisher
 import (
 	"bytes"
 	"context"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"unicode"
 
-	"github.com/sheafgrid/sheaf/addons/python/pysource"
-	"github.com/sheafgrid/sheaf/addons/python/scriptdirs"
-	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // planSetup gives the job its variables and directories. The inputs must have been planned.
-func (f *JobFile) planSetup(ctx context.Context, p *Plan, archive string) error {
-	inputs := []string{f.Split.Lines.Path}
-	for _, in := range f.Inputs {
+func (pl *planner) planSetup(ctx context.Context, p *Plan, archive string) error {
+	inputs := []string{pl.Split.Lines.Path}
+	for _, in := range pl.Inputs {
 		inputs = append(inputs, in.Path)
 	}
 	for _, in := range p.Spec.Inputs {
 		inputs = append(inputs, in.Path)
 	}
-	named := task.NewSetup(f.Env, f.Mkdir, archive)
+	named := task.NewSetup(pl.Env, pl.Mkdir, archive)
 	for _, dir := range named.OrZero().Dirs {
 		if slices.Contains(inputs, dir) {
-			return f.fail("mkdir", "%q is the path of an input file; rename one of them", dir)
+			return pl.fail("mkdir", "%q is the path of an input file; rename one of them", dir)
 		}
 	}
-	if f.readsResults() { // a local copy must not pass for the results of an earlier job
+	if pl.readsResults() { // a local copy must not pass for the results of an earlier job
 		inputs = append(inputs, task.ResultsDir)
 	}
-	code := pysource.Code(f.scriptSources(ctx))
-	dirs, warnings := f.outputDirs(code, inputs)
-	if !f.InheritsInputs && f.ChunkSize == 0 { // the Python package reports on its own calls
-		warnings = append(warnings, f.unsetWarnings(code, p.Spec.Parameters())...)
-	}
-	p.Spec.Setup, p.optionalSetup = task.NewSetup(f.TaskEnv(ctx, inputs), dirs, archive), named == nil
-	p.Warnings = slices.Concat(p.Warnings, secretWarnings(f.Env), warnings, f.layoutWarnings(ctx, p.Spec.Setup.OrZero().Env))
+	script := scriptsOf(pl.job())
+	dirs, warnings := pl.outputDirs(ctx, script, inputs)
+	p.Spec.Setup, p.optionalSetup = task.NewSetup(script.TaskEnv(ctx, inputs), dirs, archive), named == nil
+	p.Warnings = slices.Concat(p.Warnings, secretWarnings(pl.Env), warnings, script.SetupWarnings(ctx, &p.Spec))
 	return nil
 }
 
 // readsResults reports whether task.ResultsDir is reserved for the results of earlier jobs.
-func (f *JobFile) readsResults() bool {
-	return f.Step != nil && (f.Step.Rounds > 0 || len(f.Step.After) > 0)
+func (pl *planner) readsResults() bool {
+	return pl.Step != nil && (pl.Step.Rounds > 0 || len(pl.Step.After) > 0)
 }
 
 // OutputDirs returns the directories that tasks start with: those of f.Mkdir, and for a script, the local directories
 // that it writes to. inputs are the paths of the tasks' input files.
 func (f *JobFile) OutputDirs(ctx context.Context, inputs []string) (dirs, warnings []string) {
-	return f.outputDirs(pysource.Code(f.scriptSources(ctx)), inputs)
+	return f.outputDirs(ctx, scriptsOf(f.job()), inputs)
 }
 
-func (f *JobFile) outputDirs(code string, inputs []string) (dirs, warnings []string) {
-	warnings = f.backslashWarnings(code, inputs)
-	if code == "" || f.noDirs {
-		return f.Mkdir, warnings
+func (f *JobFile) outputDirs(ctx context.Context, script software.Layout, inputs []string) (dirs, warnings []string) {
+	dirs, warnings = script.OutputDirs(ctx, inputs, isFetched)
+	return dirs, append(backslashWarnings(append(f.values(), script.Literals(ctx)...), inputs), warnings...)
+}
+
+// TaskEnv returns the variables of the job's tasks, given the paths of their inputs. For a script in an environment that
+// reaches inputs through "..", it adds the variable that makes them appear there.
+func (f *JobFile) TaskEnv(ctx context.Context, inputs []string) []string {
+	return scriptsOf(f.job()).TaskEnv(ctx, inputs)
+}
+
+// WithLayout returns a copy of an old job, in which the script of f can reach the inputs through "..".
+func (f *JobFile) WithLayout(ctx context.Context, old task.JobSpec) *task.JobSpec {
+	var inputs []string
+	for _, in := range old.Inputs {
+		inputs = append(inputs, in.Path)
 	}
-	found := f.pathsIn(code).Find(scriptdirs.Search{
-		Roots: f.roots(), Parents: f.isNative(), Inputs: inputs, Named: task.NewSetup(nil, f.Mkdir, "").OrZero().Dirs,
-		Skip: func(dir string) bool { return isFetched(dir) || fsutil.Exists(filepath.Join(dir, "__init__.py")) },
-	})
-	if len(found.Unsent) > 0 && !f.InheritsInputs {
-		warnings = append(warnings, fmt.Sprintf("%s seems to read %s, which tasks do not get; if they need %s, %s",
-			f.Program, clip(strings.Join(found.Unsent, ", ")), found.Unsent[0], f.inputRemedy(found.Unsent[0])))
-	}
-	if len(found.Outside) > 0 {
-		warning := outsideAdvice(found.Outside[0])
-		if !strings.HasPrefix(found.Outside[0], "../../") {
-			warning += ". To keep the path, " + f.nativeRemedy()
-		}
-		warnings = append(warnings, warning)
-	}
-	if found.Incomplete {
-		warnings = append(warnings, fmt.Sprintf("tasks get only %d of the directories that %s may write to; create the others with os.makedirs", len(found.Dirs), f.Program))
-	}
-	return found.Dirs, warnings
+	own, setup := *f, old.Setup.OrZero()
+	own.Env, own.Requirements.Native = setup.Env, true
+	old.Setup = task.NewSetup(own.TaskEnv(ctx, inputs), setup.Dirs, setup.Archive)
+	return &old
 }
 
 // maxScannedValues limits how many of a table's values are compared with the names of directories.
@@ -96,17 +84,8 @@ func (t *TableFile) firstValues() (values []string) {
 	return values
 }
 
-// scriptPaths analyzes the job's script, if it has one.
-func (f *JobFile) scriptPaths(ctx context.Context) *scriptdirs.Script {
-	return f.pathsIn(pysource.Code(f.scriptSources(ctx)))
-}
-
-func (f *JobFile) pathsIn(code string) *scriptdirs.Script {
-	return scriptdirs.Read(code, f.scriptValues())
-}
-
-// scriptValues returns the job's arguments, variables and parameter values.
-func (f *JobFile) scriptValues() []string {
+// values returns the job's arguments, variables and parameter values.
+func (f *JobFile) values() []string {
 	values := slices.Concat(f.Args, f.Env)
 	for _, axis := range f.Split.Grid {
 		values = append(values, axis.Values...)
@@ -117,39 +96,11 @@ func (f *JobFile) scriptValues() []string {
 	return values
 }
 
-// scriptSubdir returns the subdirectory of f.Dir that holds the script, or "" if it is not in one.
-func (f *JobFile) scriptSubdir() string {
-	dir, err := filepath.Rel(f.Dir, filepath.Dir(f.local(f.Program)))
-	if err != nil || dir == "." || !filepath.IsLocal(dir) {
-		return ""
-	}
-	return dir
-}
-
 // WritesBeside returns the script's subdirectory if it writes files beside itself, and otherwise "". only reports whether
 // all of its files go there.
 func (f *JobFile) WritesBeside(ctx context.Context) (dir string, only bool) {
-	dir = f.scriptSubdir()
-	if dir == "" {
-		return "", false
-	}
-	if beside, current := f.scriptPaths(ctx).Destinations(); beside {
-		return dir, !current
-	}
-	return "", false
-}
-
-// scriptSources reads the job's script, if it has one, and the modules that it imports. Errors are left for Plan to report.
-func (f *JobFile) scriptSources(ctx context.Context) (main []byte, modules [][]byte) {
-	file := f.local(f.Program)
-	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || !cpython.IsScript(f.Program) {
-		return nil, nil
-	}
-	script, err := f.readScript(ctx, f.Program, nil)
-	if err != nil {
-		return nil, nil
-	}
-	return script.Sources()
+	out := scriptsOf(f.job()).Outputs(ctx)
+	return out.Beside, out.Only
 }
 
 // NeedsSetup reports whether the job's task.Setup has more than the directories that were found beside its script. If

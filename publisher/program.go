@@ -10,17 +10,17 @@ import (
 	"os"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox/native"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // ErrProgram is wrapped by the error about a file that is not a program which volunteers run.
-var ErrProgram = errors.New("cannot be run by volunteers")
+var ErrProgram = software.ErrProgram
 
 // maxProgramFile is in bytes, before debug information is stripped, which often takes most of it.
 const maxProgramFile = 256 << 20
@@ -57,7 +57,7 @@ func (p *Program) Platform() task.Platform { return task.PlatformOf(p.Meter) }
 // executable for Linux is taken as it is, if it runs alone. Its errors do not name the file; they wrap ErrProgram where
 // its content is what is wrong.
 func BuildProgram(path string, memory uint64) (*Program, error) {
-	if image.Is(path) {
+	if isImage(path) {
 		return nil, fmt.Errorf("%w as a program: it looks like a container image; use the image and command keys in a job file", ErrProgram)
 	}
 	file, local, err := openLocal(fsutil.Find(path))

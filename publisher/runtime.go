@@ -44,3 +44,16 @@ func readLarge(path string, size int64) ([]byte, error) {
 	_, err = io.ReadFull(f, b)
 	return b, err
 }
+
+// RuntimeOf returns what a job's tasks run in: "environment", "image", "native" or "webassembly".
+func RuntimeOf(spec *task.JobSpec) string {
+	switch {
+	case spec.Lock() != nil:
+		return "environment"
+	case spec.Image != nil:
+		return "image"
+	case task.PlatformOf(spec.Meter).Native():
+		return "native"
+	}
+	return "webassembly"
+}

@@ -155,3 +155,12 @@ func Advice(stderr string) string {
 	}
 	return image.Advice(stderr)
 }
+
+// ResubmitAdvice says how to submit a script again if it failed on a limitation of WebAssembly, or returns "".
+func ResubmitAdvice(stderr string) string {
+	if !WouldHelp(stderr) {
+		return ""
+	}
+	return "The script needs a native environment. Submit it again with --native, and list its packages with --requirements FILE or --with " +
+		cmp.Or(Distribution(MissingModule(stderr)), "PACKAGE") + "."
+}

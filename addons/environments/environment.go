@@ -1,12 +1,9 @@
-// Package environments turns requirements into a container image. Its subpackages read the requirements, resolve them
-// to a lock, and build the lock's layers. This package connects them, and decides whether a script needs an image.
 package environments
 
 import (
 	"cmp"
 	"context"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,7 +24,7 @@ type Options struct {
 	Python   string                             // a minor version, or ""
 	Prefer   []string                           // NAME==VERSION
 	Upgrade  bool                               // ignore the versions that were chosen last time
-	Progress func(step string, done, total int) // total is 0 for a step that cannot be counted
+	Progress func(step string, done, total int) // total is 0 for a step that cannot be counted; may be nil
 }
 
 // Environment is an image and the packages in it.
@@ -45,7 +42,9 @@ func Build(ctx context.Context, spec *requirements.Spec, o Options) (*Environmen
 	progress := func(step string, done, total int) {
 		reporting.Lock()
 		defer reporting.Unlock()
-		o.Progress(step, done, total)
+		if o.Progress != nil {
+			o.Progress(step, done, total)
+		}
 	}
 	box := &tools.Box{Dir: userdir.Work("environments"), Progress: func(step string) { progress(step, 0, 0) }}
 	prefer := map[string]string{}
@@ -134,14 +133,4 @@ func Summary(l *lock.Lock, first ...string) string {
 		return terminal.Plural(len(versions), "package")
 	}
 	return strings.Join(shown, ", ") + " and " + terminal.Plural(len(versions), "other package")
-}
-
-// Interpreter returns the command that runs a script in an environment, or "" if the file is not a script.
-func Interpreter(file string) string {
-	return map[string]string{".py": "python", ".r": "Rscript", ".sh": "bash"}[strings.ToLower(filepath.Ext(file))]
-}
-
-// RunsScript reports whether a command starts with an interpreter and a script for it.
-func RunsScript(command []string) bool {
-	return len(command) > 1 && command[0] == Interpreter(command[1]) && path.Dir(command[1]) == "."
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/environments/lock"
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // Sources lists the places that a job's requirements come from.
@@ -27,7 +28,7 @@ func (s Sources) Read(ctx context.Context) (*requirements.Spec, error) {
 	if err != nil {
 		return nil, err
 	}
-	isR := func(script string) bool { return Interpreter(script) == "Rscript" }
+	isR := func(script string) bool { return software.Interpreter(script) == "Rscript" }
 	if slices.IndexFunc(s.Scripts, isR) == 0 {
 		err = spec.AddConda(ctx, s.Packages)
 	} else {

@@ -5,11 +5,11 @@ import (
 	"os"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // job describes the task as a job, so that it gets the same environment and the same advice.
@@ -29,7 +29,7 @@ func (c *taskRunCommand) job(a *app) (*publisher.JobFile, error) {
 
 // loadProgram reads the program, and builds its environment if it needs one.
 func (c *taskRunCommand) loadProgram(a *app, inputs []sandbox.InputFile) (p program, err error) {
-	if !c.Wanted().Given() && environments.Interpreter(c.Program) == "" {
+	if !c.Wanted().Given() && software.Interpreter(c.Program) == "" {
 		return c.load(a, c.Program)
 	}
 	job, err := c.job(a)

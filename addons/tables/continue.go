@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -69,7 +69,7 @@ func (f *continueFlags) asksForPackages() bool { return f.Wanted().Given() || f.
 
 // keepEnvironment gives a job the packages of the job that it continues, unless the flags ask for others.
 func (f *continueFlags) keepEnvironment(a *app, s *cli.Session, file *publisher.JobFile, old *task.JobSpec) error {
-	if old.Lock() == nil || !file.Requirements.Given() && environments.Interpreter(file.Program) == "" {
+	if old.Lock() == nil || !file.Requirements.Given() && software.Interpreter(file.Program) == "" {
 		return nil
 	}
 	file.Requirements.Native = true

@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
-	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -69,12 +69,12 @@ func (c *RetryCommand) plan(a *app, s *cli.Session, old *task.JobSpec) (*publish
 	if c.jobs.IsJobFile(c.File) {
 		return c.planFile(a, s, c.File, old)
 	}
-	native := old.Lock() != nil && environments.RunsScript(old.Args)
+	native := old.Lock() != nil && software.RunsScript(old.Args)
 	if old.Image != nil && !native || image.Is(c.File) {
 		return nil, terminal.Usagef("an image needs a command; specify a job file that has both")
 	}
 	wasScript := native || len(old.Args) > 0 && strings.HasPrefix(old.Args[0], "/in/") && cpython.IsScript(old.Args[0])
-	if wasScript != (environments.Interpreter(c.File) != "") {
+	if wasScript != (software.Interpreter(c.File) != "") {
 		return nil, terminal.Usagef("cannot retry with %s: switching between a Python script and a compiled program requires a job file", c.File)
 	}
 	file, err := c.jobs.Program(a, c.File, c.ScriptFlags, c.EnvironmentFlags)

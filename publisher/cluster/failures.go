@@ -1,14 +1,12 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"path"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -139,9 +137,8 @@ func (c *Client) addAgain(ctx context.Context, id task.JobID, kinds []Failure) {
 	for i := range kinds {
 		e := &kinds[i]
 		e.Advice = publisher.ImageAdvice(spec, e.Level, e.Traceback)
-		if spec.Image == nil && environments.WouldHelp(e.Traceback) {
-			e.Advice = "The script needs a native environment. Submit it again with --native, and list its packages with --requirements FILE or --with " +
-				cmp.Or(environments.Distribution(environments.MissingModule(e.Traceback)), "PACKAGE") + "."
+		if spec.Image == nil {
+			e.Advice = publisher.ResubmitAdvice(e.Traceback)
 		}
 		if name := publisher.MissingPath(e.Traceback); name != "" && e.Advice == "" && e.Level == 0 {
 			e.Advice = fmt.Sprintf("Tasks see only their inputs. If the program reads %s, add it with --input, or under inputs in the job file.", name)

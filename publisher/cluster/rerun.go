@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -45,7 +45,7 @@ func programWords(t *task.Task) (words, args []string) {
 	script := false
 	switch {
 	case task.IsImage2(t.Meter) && slices.ContainsFunc(inputs, isLock):
-		script = environments.RunsScript(args)
+		script = software.RunsScript(args)
 		if script {
 			args = args[1:]
 		}

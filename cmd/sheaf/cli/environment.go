@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // EnvironmentFlags set or override a job's requirements.
@@ -33,7 +33,7 @@ func (f EnvironmentFlags) Override(steps ...*publisher.JobFile) (err error) {
 		wanted.File, err = filepath.Abs(wanted.File) // a job file's own paths start in its directory
 	}
 	for _, step := range steps {
-		if len(steps) == 1 || step.Requirements.Given() || environments.Interpreter(step.Program) != "" {
+		if len(steps) == 1 || step.Requirements.Given() || software.Interpreter(step.Program) != "" {
 			step.Requirements = step.Requirements.With(wanted)
 		}
 	}

@@ -359,3 +359,14 @@ func (r *Reader) semicolons(n *yaml.Node, tight func(int) bool) (wrong bool) {
 	r.Fail(n, "%s: commas separate values here, and numbers use a decimal point; write [%s]", clip(text), clip(meant))
 	return true
 }
+
+// plainText needs no quotes within brackets of YAML.
+var plainText = lazyregexp.New(`^[\pL\pN_./][\pL\pN_./ -]*$`)
+
+// Quote returns text as it must be written in a YAML list or mapping.
+func Quote(s string) string {
+	if plainText.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", "''") + "'"
+}

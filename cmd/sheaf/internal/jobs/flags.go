@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
-	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // jobFlags describe a job: by its file, or by a program and its parameters.
@@ -40,7 +40,7 @@ func (f *jobFlags) load(a *app) (chain *publisher.ChainFile, err error) {
 	switch described := len(f.Args)+len(f.Input)+len(f.Package) > 0 || f.Table != "" || f.Stdin != "" || f.Runtime != ""; {
 	case described && isJobFile(f.File):
 		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages must be set in that file; to set them on the command line, specify the program instead", f.File)
-	case described || environments.Interpreter(f.File) != "" || image.Is(f.File) || (len(f.Env)+len(f.Mkdir) > 0 || f.Wanted().Given()) && !isJobFile(f.File):
+	case described || software.Interpreter(f.File) != "" || image.Is(f.File) || (len(f.Env)+len(f.Mkdir) > 0 || f.Wanted().Given()) && !isJobFile(f.File):
 		chain = &publisher.ChainFile{Steps: make([]*publisher.JobFile, 1)}
 		chain.Steps[0], err = f.program(a)
 	default:

@@ -1,4 +1,4 @@
-package publisher
+package scripts
 
 import (
 	"cmp"
@@ -27,79 +27,64 @@ var parentPath = lazyregexp.New(`(?m)(^|["'/=\s])\.\.["'/]|\bpardir\b|\.parent\.
 // changesImportPath matches code that may change where Python looks for modules.
 const changesImportPath = `\b(sys\.(path|modules|meta_path)|addsitedir|from sys import .*path)\b`
 
-// isNative reports whether the job is known to run in an environment.
-func (f *JobFile) isNative() bool { return f.environment != nil || f.Requirements.Native }
-
 // roots returns the local directories that a task's working directory stands for.
-func (f *JobFile) roots() []string { return []string{f.Dir, filepath.Dir(f.local(f.Program))} }
+func (j *Job) roots() []string { return []string{j.Dir, filepath.Dir(j.Local(j.Main.Name))} }
 
 // usesParent reports whether the script or its arguments seem to lead through "..".
-func (f *JobFile) usesParent(script *cpython.Script) bool {
+func (j *Job) usesParent(script *cpython.Script) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(script.Files)), parentPath.Match) ||
-		slices.ContainsFunc(f.scriptValues(), parentPath.MatchString)
+		slices.ContainsFunc(j.Values, parentPath.MatchString)
 }
 
 // TaskEnv returns the variables of the job's tasks, given the paths of their inputs. For a script in an environment that
 // reaches inputs through "..", it adds the variable that makes them appear there.
-func (f *JobFile) TaskEnv(ctx context.Context, inputs []string) []string {
-	if !f.isNative() || task.NewSetup(f.Env, nil, "").Sets(image.ParentVariable) {
-		return f.Env
+func (j *Job) TaskEnv(ctx context.Context, inputs []string) []string {
+	if !j.IsNative() || j.Sets(image.ParentVariable) {
+		return j.Env
 	}
-	script, err := f.readScript(ctx, f.Program, nil)
-	if err != nil || !f.usesParent(script) {
-		return f.Env
+	script, err := j.readScript(ctx, j.Main.Name, nil)
+	if err != nil || !j.usesParent(script) {
+		return j.Env
 	}
 	sources, names := map[string]string{}, map[string]bool{}
-	for _, in := range f.Inputs {
-		sources[in.Path] = f.local(in.File)
+	for _, in := range j.Main.Inputs {
+		sources[in.Path] = j.Local(in.File)
 	}
 	for _, input := range inputs {
 		top, _, _ := strings.Cut(input, "/")
 		if names[top] || script.Files[input] != nil || input == "" || input == task.LockInput {
 			continue
 		}
-		for _, root := range f.roots() {
+		for _, root := range j.roots() {
 			above := filepath.Join(root, "..", input)
 			if fsutil.SameFile(above, cmp.Or(sources[input], above)) {
 				names[top] = true
 			}
 		}
 	}
-	env := append(slices.Clip(f.Env), image.ParentVariable+"="+strings.Join(slices.Sorted(maps.Keys(names)), ":"))
+	env := append(slices.Clip(j.Env), image.ParentVariable+"="+strings.Join(slices.Sorted(maps.Keys(names)), ":"))
 	if len(names) == 0 || task.NewSetup(env, nil, "").Check() != nil { // the list may be too long
-		return f.Env
+		return j.Env
 	}
 	return env
 }
 
-// WithLayout returns a copy of an old job, in which the script of f can reach the inputs through "..".
-func (f *JobFile) WithLayout(ctx context.Context, old task.JobSpec) *task.JobSpec {
-	var inputs []string
-	for _, in := range old.Inputs {
-		inputs = append(inputs, in.Path)
-	}
-	own, setup := *f, old.Setup.OrZero()
-	own.Env, own.Requirements.Native = setup.Env, true
-	old.Setup = task.NewSetup(own.TaskEnv(ctx, inputs), setup.Dirs, setup.Archive)
-	return &old
-}
-
 // readScript reads a script with its modules, except the provided ones. In an environment, those include the modules in
 // the directories that it adds to sys.path.
-func (f *JobFile) readScript(ctx context.Context, name string, provided []string) (*cpython.Script, error) {
-	script, err := cpython.ReadScript(ctx, f.local(name), provided)
-	if err != nil || !f.isNative() || !cpython.IsScript(name) || !slices.Contains(f.ownScripts(), name) {
+func (j *Job) readScript(ctx context.Context, name string, provided []string) (*cpython.Script, error) {
+	script, err := cpython.ReadScript(ctx, j.Local(name), provided)
+	if err != nil || !j.IsNative() || !cpython.IsScript(name) || !slices.Contains(j.OwnScripts(), name) {
 		return script, err
 	}
-	dirs := f.importDirs(name, script)
+	dirs := j.importDirs(name, script)
 	if len(dirs) == 1 || script.Find(changesImportPath) == "" {
 		return script, nil
 	}
 	provided = slices.Concat(provided, cpython.Portable)
-	if f.environment != nil {
-		provided = append(provided, f.environment.Modules...)
+	if j.Environment != nil {
+		provided = append(provided, j.Environment.Modules...)
 	}
-	for _, in := range f.Inputs { // a copy would hide the module that lies beside its data
+	for _, in := range j.Main.Inputs { // a copy would hide the module that lies beside its data
 		if cpython.IsScript(in.Path) {
 			provided = append(provided, strings.Split(strings.TrimSuffix(in.Path, ".py"), "/")...)
 		}
@@ -108,40 +93,40 @@ func (f *JobFile) readScript(ctx context.Context, name string, provided []string
 }
 
 // importDirs returns a script's own directory, followed by those that it may add to sys.path.
-func (f *JobFile) importDirs(name string, script *cpython.Script) []string {
-	home := filepath.Dir(fsutil.Follow(f.local(name)))
-	return append([]string{home}, scriptdirs.Read(pysource.Code(script.Sources()), nil).ImportDirs(home, f.Dir)...)
+func (j *Job) importDirs(name string, script *cpython.Script) []string {
+	home := filepath.Dir(fsutil.Follow(j.Local(name)))
+	return append([]string{home}, scriptdirs.Read(pysource.Code(script.Sources()), nil).ImportDirs(home, j.Dir)...)
 }
 
 // layoutWarnings reports names that stand for two things locally, but for only one in a task with the given variables.
-func (f *JobFile) layoutWarnings(ctx context.Context, env []string) (warnings []string) {
-	if f.environment == nil {
+func (j *Job) layoutWarnings(ctx context.Context, env []string) (warnings []string) {
+	if j.Environment == nil {
 		return nil
 	}
 	for _, variable := range env {
 		names, found := strings.CutPrefix(variable, image.ParentVariable+"=")
 		for name := range strings.SplitSeq(names, ":") {
-			if found && slices.ContainsFunc(f.roots(), func(root string) bool {
+			if found && slices.ContainsFunc(j.roots(), func(root string) bool {
 				return len(distinctFiles(filepath.Join(root, name), filepath.Join(root, "..", name))) > 1
 			}) {
-				warnings = append(warnings, fmt.Sprintf("in a task, %s and ../%[1]s are the same; if %s uses both, rename one of them", name, f.Program))
+				warnings = append(warnings, fmt.Sprintf("in a task, %s and ../%[1]s are the same; if %s uses both, rename one of them", name, j.Main.Name))
 			}
 		}
 	}
-	for _, name := range f.ownScripts() {
-		warnings = append(warnings, f.shadowWarnings(ctx, name)...)
+	for _, name := range j.OwnScripts() {
+		warnings = append(warnings, j.shadowWarnings(ctx, name)...)
 	}
 	return warnings
 }
 
 // shadowWarnings reports modules that a script may find in several places, since tasks always get the same copy.
-func (f *JobFile) shadowWarnings(ctx context.Context, program string) (warnings []string) {
-	script, err := f.readScript(ctx, program, nil)
+func (j *Job) shadowWarnings(ctx context.Context, program string) (warnings []string) {
+	script, err := j.readScript(ctx, program, nil)
 	if err != nil || script.Find(changesImportPath) == "" {
 		return nil
 	}
 	inserts := script.Find(`\bpath\.insert\(`) != ""
-	dirs, modules := f.importDirs(program, script), map[string]bool{}
+	dirs, modules := j.importDirs(program, script), map[string]bool{}
 	for _, imported := range script.Imports() {
 		modules[imported.Module] = true
 	}
@@ -155,7 +140,7 @@ func (f *JobFile) shadowWarnings(ctx context.Context, program string) (warnings 
 			paths = append(paths, filepath.Join(dir, module+".py"), filepath.Join(dir, module, "__init__.py"))
 		}
 		copies := distinctFiles(paths...)
-		installed, beside := slices.Contains(f.environment.Modules, module), len(distinctFiles(paths[:2]...)) > 0
+		installed, beside := slices.Contains(j.Environment.Modules, module), len(distinctFiles(paths[:2]...)) > 0
 		if !inserts && (installed || beside) { // Python prefers these to an appended directory, too
 			continue
 		}

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 func TestScriptsThatCheckResultsGetTheirLibraries(t *testing.T) {
@@ -22,7 +22,7 @@ func TestScriptsThatCheckResultsGetTheirLibraries(t *testing.T) {
 	t.Setenv("SHEAF_PYTHON", filepath.Join(dir, cpython.RuntimeName))
 	for _, c := range []struct {
 		checker     string
-		environment *environments.Environment
+		environment *software.Environment
 		stack       cpython.Stack
 		memory      uint64
 	}{
@@ -30,14 +30,15 @@ func TestScriptsThatCheckResultsGetTheirLibraries(t *testing.T) {
 		{"check: {proof: tables.py, limits: {memory: 256MiB}}", nil, cpython.Science, 256 << 20},
 		{"check: {proof: verify.wasm}", nil, cpython.Science, DefaultMemory},
 		{"compare: {program: tables.py}", nil, cpython.Science, 1 << 30},
-		{"compare: {program: tables.py}", &environments.Environment{}, cpython.Data, 1 << 30},
-		{"compare: {program: plain.py}", &environments.Environment{}, cpython.Numpy, DefaultMemory},
+		{"compare: {program: tables.py}", &software.Environment{}, cpython.Data, 1 << 30},
+		{"compare: {program: plain.py}", &software.Environment{}, cpython.Numpy, DefaultMemory},
 	} {
-		f, mistakes := parseJobFile([]byte("name: j\nprogram: main.py\nsplit: {grid: {x: [1]}}\n"+c.checker), "job.yaml", dir)
+		file, mistakes := parseJobFile([]byte("name: j\nprogram: main.py\nsplit: {grid: {x: [1]}}\n"+c.checker), "job.yaml", dir)
 		if len(mistakes) > 0 {
 			t.Fatalf("%s: %v", c.checker, mistakes)
 		}
-		f.memo, f.environment = memo{}, c.environment
+		f := file.planner(software.Memo{})
+		f.environment = c.environment
 		err := f.chooseStack(t.Context())
 		var memory uint64
 		if f.Proof != nil {

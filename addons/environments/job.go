@@ -1,0 +1,75 @@
+package environments
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/addons/environments/requirements"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
+)
+
+// RequirementsOf combines the job's file or its script's header, its lists of packages, and its interpreters.
+func RequirementsOf(ctx context.Context, j *software.Job) (*requirements.Spec, error) {
+	r := j.Requirements
+	_, named := cpython.SplitPackages(j.Dir, j.Packages)
+	if r.Lock != nil {
+		named = nil // the lock has them
+	}
+	from := Sources{Dir: j.Dir, Lock: r.Lock, Packages: slices.Concat(r.Packages, named)}
+	if r.File != "" {
+		from.File = j.Local(r.File)
+	}
+	for _, name := range j.OwnScripts() {
+		from.Scripts = append(from.Scripts, j.Local(name))
+	}
+	spec, err := from.Read(ctx)
+	return spec, requirementsError(ctx, j, err)
+}
+
+func requirementsError(ctx context.Context, j *software.Job, err error) error {
+	if err == nil || ctx.Err() != nil || j.OnCommandLine() {
+		return cmp.Or(ctx.Err(), err)
+	}
+	return j.Fail("requirements", "%w", err)
+}
+
+// BuildFor builds a job's environment. Steps of a chain that have the same requirements get the same value.
+func BuildFor(ctx context.Context, j *software.Job, spec *requirements.Spec) (*software.Environment, error) {
+	r, caller := j.Requirements, j.Environments
+	build := func() (*software.Environment, error) {
+		if caller.Check != nil {
+			if err := caller.Check(ctx); err != nil {
+				return nil, err
+			}
+		}
+		e, err := Build(ctx, spec, Options{Python: r.Python, Prefer: r.Prefer, Upgrade: r.Upgrade, Progress: caller.Progress})
+		if err != nil {
+			return nil, err
+		}
+		j.Say("using a native environment with %s", e.Summary())
+		return e.planned(), nil
+	}
+	key, _ := json.Marshal(spec) // it has only strings and integers
+	e, err := software.Once(j.Memo, build, "environment", string(key), r.Python, r.Prefer)
+	return e, requirementsError(ctx, j, err)
+}
+
+// planned returns the environment in the planner's terms.
+func (e *Environment) planned() *software.Environment {
+	out := &software.Environment{
+		Image: software.Image{Manifest: e.Encode(), Meter: e.Meter(), Needs: *e.Needs(), Warnings: e.Notes},
+		Lock:  e.Lock.Encode(), Python: e.Lock.Python, Modules: e.Modules, Commands: e.Commands, ExtendsPath: e.ExtendsPath,
+	}
+	for _, layer := range e.Layers {
+		open := func(context.Context) (io.ReadCloser, error) { return e.Open(layer) }
+		out.Layers = append(out.Layers, software.Layer{Digest: layer.Blob, Size: layer.Size, What: "the layer with " + e.Describe(layer), Open: open})
+	}
+	for _, p := range slices.Concat(e.Lock.Conda, e.Lock.Wheels) {
+		out.Packages = append(out.Packages, software.Package{Name: p.Name, Version: p.Version, Private: p.Private})
+	}
+	return out
+}

@@ -1,0 +1,34 @@
+//go:build !noaddons
+
+package publisher
+
+import (
+	"context"
+
+	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/containers/imageplan"
+	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/addons/python/scripts"
+	"github.com/sheafgrid/sheaf/publisher/software"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Released programs plan scripts, environments and images without any wiring, so this one file imports the add-ons.
+// With the build tag noaddons, addons_none.go takes its place.
+
+func scriptsOf(j *software.Job) software.Scripts { return &scripts.Job{Job: *j} }
+
+func parserOf(ctx context.Context, j *software.Job) software.Parser {
+	return (&scripts.Job{Job: *j}).Parser(ctx)
+}
+
+func isImage(path string) bool { return image.Is(path) }
+
+func readImage(ctx context.Context, j *software.Job, digest func(string) task.Digest, tell func(read, all int64)) (*software.Image, error) {
+	return imageplan.Read(ctx, j, digest, tell)
+}
+
+func imageAdvice(stderr string) string       { return image.Advice(stderr) }
+func environmentAdvice(stderr string) string { return environments.Advice(stderr) }
+func versionAdvice(stderr string) string     { return environments.VersionAdvice(stderr) }
+func resubmitAdvice(stderr string) string    { return environments.ResubmitAdvice(stderr) }

@@ -1,0 +1,78 @@
+package publisher
+
+import (
+	"fmt"
+
+	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
+	"github.com/sheafgrid/sheaf/publisher/software"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// job describes the job to the add-ons.
+func (f *JobFile) job() *software.Job {
+	j := &software.Job{
+		Reporter: reporter{f}, Path: f.Path, Dir: f.Dir, Invocation: f.invocation,
+		Main: software.Program{Key: "program", Name: f.Program, Command: f.Command, Args: f.Args, Inputs: softwareInputs(f.Inputs)},
+		Env:  f.Env, Mkdir: f.Mkdir, NoDirs: f.noDirs, Grid: f.Split.Grid, Values: f.values(), Calls: f.ChunkSize != 0,
+		InheritsInputs: f.InheritsInputs, OtherInputs: f.OtherInputs,
+		Image: f.Image, ImageVersion: f.ImageVersion, Packages: f.Packages, Runtime: f.Runtime, Python: f.Python,
+		Requirements: software.Requirements(f.Requirements), Environments: software.EnvironmentTools(f.Environments),
+	}
+	if r := f.Reduce; r != nil {
+		j.Reduce = software.Program{Key: "reduce.program", Name: r.Program, Command: r.Command, Args: r.Args, Inputs: softwareInputs(r.Inputs)}
+	}
+	if f.Proof != nil {
+		j.Proof = software.Program{Key: "check.proof", Name: f.Proof.Program, Inputs: j.Main.Inputs}
+	}
+	if f.Compare != nil {
+		j.Compare = software.Program{Key: "compare.program", Name: f.Compare.Program, Args: f.Compare.Args}
+	}
+	if f.Split.Kind == task.SplitLines {
+		j.Lines = f.Split.Lines.Path
+	}
+	if f.Step != nil {
+		for _, after := range f.Step.After {
+			j.After = append(j.After, after.Name)
+		}
+	}
+	return j
+}
+
+// job is like JobFile.job, and includes what has been built so far.
+func (pl *planner) job() *software.Job {
+	j := pl.JobFile.job()
+	j.Environment, j.Memo = pl.environment, pl.memo
+	return j
+}
+
+func softwareInputs(files []InputFile) (inputs []software.Input) {
+	for _, in := range files {
+		inputs = append(inputs, software.Input(in))
+	}
+	return inputs
+}
+
+// reporter implements software.Reporter, without adding to the exported methods of JobFile.
+type reporter struct{ file *JobFile }
+
+func (r reporter) Has(key string) bool { return r.file.line(key) > 0 }
+
+func (r reporter) Doubt(format string, args ...any) {
+	r.file.doubts = append(r.file.doubts, yamlfile.Mistake{Text: fmt.Sprintf(format, args...)})
+}
+
+func (r reporter) Fail(key, format string, args ...any) error {
+	return r.file.fail(key, format, args...)
+}
+
+func (r reporter) Unreadable(key, name string, err error) error {
+	return r.file.fileError(key, name, err)
+}
+
+func (r reporter) Reject(key string, cause error, texts ...string) error {
+	wrong := &JobFileError{Path: r.file.Path}
+	for _, text := range texts {
+		wrong.Mistakes = append(wrong.Mistakes, Mistake{Line: r.file.line(key), Text: text, err: cause})
+	}
+	return wrong
+}

@@ -1,0 +1,160 @@
+package software
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// CommandLine is the Job.Path of a job that has no job file.
+const CommandLine = "command line"
+
+// ErrProgram is the value of publisher.ErrProgram.
+var ErrProgram = errors.New("cannot be run by volunteers")
+
+// Job is what an add-on is told about a job. Fields without a comment are those of publisher.JobFile.
+type Job struct {
+	Reporter
+
+	Path, Dir  string
+	Invocation []string // the arguments of sheaf, for messages that suggest a corrected command
+
+	Main, Reduce, Proof, Compare Program // zero if the job has no such program
+
+	Env, Mkdir []string
+	NoDirs     bool        // tasks must not get the directories that a script seems to write to
+	Grid       []task.Axis // nil unless the job is split by a grid
+	Values     []string    // its arguments and variables, and the values of its parameters
+	Calls      bool        // its tasks are function calls made by the Python package
+
+	InheritsInputs bool
+	OtherInputs    []string
+	Lines          string   // the path under /in of each task's lines, or ""
+	After          []string // the names of the results that it reads in a chain
+
+	Image        string
+	ImageVersion int
+	Packages     []string
+	Runtime      string
+	Python       cpython.Tools
+	Requirements Requirements
+	Environments EnvironmentTools
+
+	Environment *Environment // nil until one has been built
+	Memo        Memo         // nil unless the job is being planned
+}
+
+// Program is one of a job's programs.
+type Program struct {
+	Key           string // in the job file, such as reduce.program
+	Name          string // the path as written; "" if the program is a command
+	Command, Args []string
+	Inputs        []Input
+}
+
+// Input is a local file that tasks find at /in/Path.
+type Input struct{ Path, File string }
+
+// Requirements has the fields of publisher.Requirements.
+type Requirements struct {
+	File            string
+	Packages        []string
+	Lock            []byte
+	Python          string
+	Prefer          []string
+	Native, Upgrade bool
+	Publish         []string
+}
+
+// Given reports whether the job asks for particular software.
+func (r Requirements) Given() bool {
+	return r.File != "" || r.Packages != nil || r.Lock != nil || r.Python != "" || r.Native
+}
+
+// EnvironmentTools has the fields of publisher.EnvironmentTools.
+type EnvironmentTools struct {
+	Check    func(context.Context) error
+	Progress func(step string, done, total int)
+	Say      func(format string, args ...any)
+}
+
+// Reporter ties messages to the keys and lines of a job file.
+type Reporter interface {
+	// Has reports whether the file has a key, or a mapping that the key would belong to.
+	Has(key string) bool
+	// Doubt adds a warning to the job.
+	Doubt(format string, args ...any)
+	// Fail returns an error that starts with the key.
+	Fail(key, format string, args ...any) error
+	// Unreadable returns an error about the file that a key names.
+	Unreadable(key, name string, err error) error
+	// Reject returns an error that wraps cause, and shows each text unchanged at the key's line.
+	Reject(key string, cause error, texts ...string) error
+}
+
+// Say tells the user where the job runs.
+func (j *Job) Say(format string, args ...any) {
+	if j.Environments.Say != nil {
+		j.Environments.Say(format, args...)
+	}
+}
+
+// OnCommandLine reports whether advice should name flags, rather than the keys of a job file.
+func (j *Job) OnCommandLine() bool { return j.Path == CommandLine }
+
+// IsNative reports whether the job is known to run in an environment.
+func (j *Job) IsNative() bool { return j.Environment != nil || j.Requirements.Native }
+
+// Sets reports whether the job sets an environment variable.
+func (j *Job) Sets(variable string) bool { return task.NewSetup(j.Env, nil, "").Sets(variable) }
+
+// OwnScripts returns the scripts that an environment would run. Programs that check results stay in WebAssembly.
+func (j *Job) OwnScripts() []string {
+	return slices.DeleteFunc([]string{j.Main.Name, j.Reduce.Name}, func(name string) bool { return Interpreter(name) == "" })
+}
+
+// RuntimeScripts returns the scripts that need the WebAssembly runtime for Python.
+func (j *Job) RuntimeScripts() []string {
+	names := []string{j.Proof.Name, j.Compare.Name}
+	if j.Environment == nil {
+		names = append(j.OwnScripts(), names...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return !cpython.IsScript(name) })
+}
+
+// Interpreter returns the command that runs a script in an environment, or "" if the file is not a script.
+func Interpreter(file string) string {
+	return map[string]string{".py": "python", ".r": "Rscript", ".sh": "bash"}[strings.ToLower(filepath.Ext(file))]
+}
+
+// RunsScript reports whether a command starts with an interpreter and a script for it.
+func RunsScript(command []string) bool {
+	return len(command) > 1 && command[0] == Interpreter(command[1]) && path.Dir(command[1]) == "."
+}
+
+// Clip shortens a user's text for a message.
+func Clip(s string) string { return quantity.Clip(s, 80) }
+
+// Memo holds what planning has made of files, so that the steps of a chain can share it.
+type Memo map[string]any
+
+// Once returns the value that m holds for a key, and calls build if there is none. Errors are not remembered.
+func Once[T any](m Memo, build func() (T, error), key ...any) (T, error) {
+	name := fmt.Sprintf("%#v", key)
+	if made, ok := m[name].(T); ok {
+		return made, nil
+	}
+	made, err := build()
+	if err == nil {
+		m[name] = made
+	}
+	return made, err
+}

@@ -1,0 +1,101 @@
+// Package software declares what the publisher's planner asks of the add-ons for scripts, environments and images.
+//
+// The planner describes a job as a Job, and gets plain data back: a Bundle for each script, an Environment, or an Image.
+// The add-ons cannot use the types of package publisher, because it imports them. This package is not a released API.
+package software
+
+import (
+	"context"
+	"io"
+
+	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Scripts is an add-on's view of one job. Every job has one, even if none of its programs is a script.
+type Scripts interface {
+	Bundler
+	Layout
+	Adviser
+}
+
+// Bundler decides where a job's scripts run, and collects what they need there.
+type Bundler interface {
+	// BuildEnvironment returns the job's environment, or nil if it runs without one. tryWebAssembly returns the error
+	// that planning the job for the WebAssembly runtime would give.
+	BuildEnvironment(ctx context.Context, tryWebAssembly func(context.Context) error) (*Environment, error)
+	// Bundle checks a program against a WebAssembly runtime, or against the job's environment if runtime is nil.
+	Bundle(ctx context.Context, p Program, runtime []byte) (Bundle, error)
+}
+
+// Layout predicts which paths and variables a job's script uses. inputs are the paths of a task's files under /in.
+type Layout interface {
+	// Literals returns the strings in the script, in double quotes.
+	Literals(ctx context.Context) []string
+	// OutputDirs returns the directories that tasks start with. It ignores the local ones for which skip is true.
+	OutputDirs(ctx context.Context, inputs []string, skip func(dir string) bool) (dirs, warnings []string)
+	// TaskEnv returns the variables that tasks start with.
+	TaskEnv(ctx context.Context, inputs []string) []string
+	// SetupWarnings reports what the script would find locally, but not in the tasks of spec.
+	SetupWarnings(ctx context.Context, spec *task.JobSpec) []string
+	// Outputs says where the script's files belong when they are gathered.
+	Outputs(ctx context.Context) Outputs
+}
+
+// Adviser says how to get software that the WebAssembly runtime lacks. Its methods return "" if they have no advice.
+type Adviser interface {
+	ImportAdvice(ctx context.Context, stderr string) string
+	PackagesAdvice(err error) string
+}
+
+// Bundle is what tasks need in order to run a script. It is zero for any other program.
+type Bundle struct {
+	Command  []string      // goes before the program's arguments
+	Files    cpython.Files // the script, its modules and its packages, except those that are inputs already
+	Sources  []string      // the local paths of the script and its modules
+	Warnings []string
+}
+
+// Outputs describes a script in a subdirectory, which can write both beside itself and to the current directory.
+type Outputs struct {
+	Beside  string                   // the subdirectory, if the script writes there
+	Only    bool                     // all of its files go there
+	Place   func(name string) string // maps a task's file to its local path; nil keeps the path
+	Warning string                   // set if Place cannot tell where some files belong
+}
+
+// Image is a container image that is ready to be uploaded.
+type Image struct {
+	Manifest []byte // signed as the job's program
+	Meter    uint16
+	Needs    task.Image
+	Layers   []Layer
+	Warnings []string
+
+	// The remaining fields are set only for an image that the job names.
+	Args     []string // the tasks' whole command
+	Gain     string   // what image version 2 lets tasks do, if Sheaf chose that version
+	Fallback *Image   // the manifest and meter for version 1, if the job can work with that too
+}
+
+// Layer is one blob of an image.
+type Layer struct {
+	Digest task.Digest
+	Size   int64
+	What   string // for people
+	Open   func(context.Context) (io.ReadCloser, error)
+}
+
+// Environment is an image that was built from a job's requirements.
+type Environment struct {
+	Image
+	Lock        []byte
+	Python      string // the full version, or ""
+	Packages    []Package
+	Modules     []string // the top-level names that Python can import
+	Commands    []string // the programs on its PATH
+	ExtendsPath bool     // Python may find more modules than those listed
+}
+
+// Package has the fields of publisher.Package.
+type Package struct{ Name, Version, Private string }
