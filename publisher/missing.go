@@ -20,7 +20,7 @@ var missingFile = lazyregexp.New(`(?m)No such file or directory: ['"](.+?)['"]|E
 // MissingPath returns the relative path that a failed task could not find according to its standard error, or "".
 func MissingPath(stderr string) string {
 	name := lastMissing(stderr)
-	for _, dir := range []string{"/in/", "/out/.work/", "/out/"} {
+	for _, dir := range []string{"/in/", "/out/.work/", "/out/"} { // /out/.work is the working directory in an image
 		name = strings.TrimPrefix(name, dir)
 	}
 	if task.CheckPath(name) != nil {
