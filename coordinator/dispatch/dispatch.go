@@ -252,7 +252,7 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 			return
 		}
 		repeated, answer = known, r.Answer
-		c.facts, c.seen, c.banned = h.Facts, h.Seen, s.Registry.HostBanned(h, now)
+		c.facts, c.seen, c.banned = h.Facts, h.Seen, s.Registry.HostBanned(h, now).Worded()
 		c.merits, c.closed = meritsOf(s, h), h.Closed
 		if s.Version() < 3 { // the log cannot hold these yet, so they would look new in every exchange
 			c.exchange.Closing, c.exchange.Facts.Batch, c.exchange.Facts.Machine = false, false, 0

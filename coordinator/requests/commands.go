@@ -22,7 +22,7 @@ func (s *Server) execute(ctx context.Context, e *protocol.Envelope) (*protocol.D
 		result, known = v.Sessions.Precheck(q, now)
 		_, account := v.AccountByKey(q.Key)
 		stranger = !account && e.Purpose != protocol.PurposeEnrol && e.Purpose != protocol.PurposeCreateProject && e.Purpose != protocol.PurposeReplaceOperator
-		banned = v.Registry.AccountBanned(q.Key, now)
+		banned = v.Registry.AccountBanned(q.Key, now).Worded()
 		check.by, check.admin = sender{q.Key, v.Registry.Guest(q.Key)}, v.Cluster().Role(q.Key) == protocol.RoleAdmin
 	})
 	if stranger { // unknown keys must not be able to fill the log
@@ -125,6 +125,9 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		return prepared(e, c.appear)
 	case protocol.PurposeSetPolicy:
 		return prepared(e, func(p *protocol.SetPolicy) (state.Command, error) {
+			if err := p.Policy.Check(); err != nil && c.admin { // Apply would not say what is wrong
+				return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
+			}
 			return &state.SetPolicy{Request: c.q, Policy: p.Policy}, c.raiseVersion()
 		})
 	case protocol.PurposeSetSite:

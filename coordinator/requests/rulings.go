@@ -18,7 +18,7 @@ func (c *checker) rule(p *protocol.Rule) (state.Command, error) {
 		return nil, err
 	}
 	var stage task.StageID
-	var refused *protocol.Error
+	var refused *state.Refusal
 	var final []protocol.Ruling
 	c.Node.View(func(v *state.State) {
 		stage, refused = v.RefereedStage(c.q.Key, p.Job, p.Level)
@@ -29,7 +29,7 @@ func (c *checker) rule(p *protocol.Rule) (state.Command, error) {
 		}
 	})
 	if refused != nil {
-		return nil, refused
+		return nil, refused.Worded()
 	}
 	command := &state.Rule{Request: c.q, Rule: *p}
 	for _, r := range final {

@@ -7,7 +7,7 @@ import (
 )
 
 // clearer maps phrases in the state machine's refusals to what clients are shown. The originals cannot be edited:
-// sessions store refusals (R2), so their text is part of the digest that nodes of different releases must agree on (R3).
+// cluster versions 1 to 3 store their text, so it is part of the digest that all releases must agree on (R3).
 var clearer = strings.NewReplacer(
 	"no account and no machine has the key", "no account or machine has the key",
 	"want 1 to 40 of a-z, 0-9 and single dashes inside, and not all", `expected 1 to 40 lower-case letters, digits and single inner dashes ("all" is reserved)`,

@@ -19,7 +19,7 @@ func TestStoredRefusalsKeepTheirWording(t *testing.T) {
 		return string(text)
 	}
 	var source strings.Builder
-	for _, dir := range []string{"../state", "../../protocol", "../../task/charter"} {
+	for _, dir := range []string{"../state", "../../task/charter"} {
 		files, _ := filepath.Glob(dir + "/*.go")
 		for _, file := range files {
 			if !strings.HasSuffix(file, "_test.go") {

@@ -158,7 +158,7 @@ func (c *Exchange) apply(s *State) Answer { return s.Work.exchange(c) }
 func (s *Work) exchange(c *Exchange) Answer {
 	id, ok := s.registry.hostOf[c.Request.Key]
 	if !ok {
-		return refuse(protocol.CodeUnknownKey, "host %s is not enrolled", c.Request.Key)
+		return refuse(hostNotEnrolled, c.Request.Key)
 	}
 	if why := s.registry.HostBanned(s.registry.hosts.At(id), s.cluster.Now); why != nil {
 		return refusal(why)

@@ -20,26 +20,26 @@ type Ban struct {
 func (b *Ban) Holds(now task.Millis) bool { return b != nil && now < b.Until }
 
 // refusal is what the banned are told; nil unless the ban holds.
-func (b *Ban) refusal(who string, now task.Millis) *protocol.Error {
+func (b *Ban) refusal(who phrase, now task.Millis) *Refusal {
 	if !b.Holds(now) {
 		return nil
 	}
-	return protocol.Refuse(protocol.CodeNotAllowed, "an operator has banned %s from the cluster until %s UTC. The reason: %s",
+	return because(bannedUntil,
 		who, time.UnixMilli(int64(b.Until)).UTC().Format(time.DateTime), b.Reason)
 }
 
 // AccountBanned is what an account is told while it is banned, or nil. Outside of Apply, now is the leader's time: in
 // an idle cluster that of the last entry stands still.
-func (s *Registry) AccountBanned(key task.Key, now task.Millis) *protocol.Error {
-	return s.accounts.At(s.accountOf[key]).Ban.refusal("your account", now)
+func (s *Registry) AccountBanned(key task.Key, now task.Millis) *Refusal {
+	return s.accounts.At(s.accountOf[key]).Ban.refusal(yourAccount, now)
 }
 
 // HostBanned is the same for a host. Of its own ban and its account's, it is told the one that ends later.
-func (s *Registry) HostBanned(h *Host, now task.Millis) *protocol.Error {
+func (s *Registry) HostBanned(h *Host, now task.Millis) *Refusal {
 	if ban := s.accounts.At(h.Account).Ban; ban != nil && !h.Ban.Holds(ban.Until) {
-		return ban.refusal("your account", now)
+		return ban.refusal(yourAccount, now)
 	}
-	return h.Ban.refusal("this machine", now)
+	return h.Ban.refusal(thisMachine, now)
 }
 
 // SetBan bans an account or a host, or lifts its ban.
@@ -84,24 +84,24 @@ func (s *Registry) setBan(account task.AccountID, host task.HostID, ban *Ban) {
 	}
 }
 
-func (c *SetBan) refuse(s *State, account task.AccountID, host task.HostID) *protocol.Error {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleModerator, "ban, or lift a ban"); why != nil {
+func (c *SetBan) refuse(s *State, account task.AccountID, host task.HostID) *Refusal {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleModerator, toBan); why != nil {
 		return why
 	}
 	switch b := &c.Ban; {
 	case account == 0 && host == 0:
-		return protocol.Refuse(protocol.CodeNotFound, "no account and no machine has the key %s here", b.Key)
+		return because(nobodyToBan, b.Key)
 	case b.For == 0:
 		return nil
 	case b.For < 0 || b.For > protocol.MaxBan:
-		return protocol.Refuse(protocol.CodeInvalid, "a ban lasts ten years at most")
+		return because(banTooLong)
 	case b.Reason == "" || len(b.Reason) > protocol.MaxReason:
-		return protocol.Refuse(protocol.CodeInvalid, "a ban needs a reason, of at most %d bytes", protocol.MaxReason)
+		return because(banNeedsReason, protocol.MaxReason)
 	case s.cluster.Role(b.Key) != protocol.RoleNone:
-		return protocol.Refuse(protocol.CodeConflict, "account %s is an operator's; an admin has to remove its key first, with sheaf operator keys remove", b.Key)
+		return because(banOfOperator, b.Key)
 	}
 	if running := s.runningOf(account); len(running) > 0 && !c.Ban.CancelJobs {
-		return protocol.Refuse(protocol.CodeConflict, "the account has running jobs, such as %s, and a ban cancels them for good; add --cancel-jobs to go on", running[0])
+		return because(banCancelsJobs, running[0])
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
-	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -33,11 +32,7 @@ func (s *Boinc) mayAllow(allow []task.ProjectID, asked task.ProjectID) bool {
 }
 
 func badConsent() Answer {
-	return refuse(protocol.CodeInvalid, "an account can allow at most %d projects, and only those that it was shown", MaxBoincAllowed)
-}
-
-func noBoincAccount() Answer {
-	return refuse(protocol.CodeUnknownKey, "there is no such BOINC account")
+	return refuse(badBoincConsent, MaxBoincAllowed)
 }
 
 // CreateBoincAccount makes an account for BOINC's clients.
@@ -58,7 +53,7 @@ func (s *Boinc) create(c *CreateBoincAccount) Answer {
 		return Answer{Existed: true}
 	}
 	if s.registry.knows(c.Key) {
-		return refuse(protocol.CodeConflict, "the key %s is in use", c.Key)
+		return refuse(keyInUse, c.Key)
 	}
 	if !s.mayAllow(c.Consent.Allow, c.Consent.Asked) {
 		return badConsent()
@@ -94,7 +89,7 @@ func (c *ChangeBoincAccount) apply(s *State) Answer { return s.Boinc.change(c) }
 func (s *Boinc) change(c *ChangeBoincAccount) Answer {
 	was, ok := s.ByKey(c.Key)
 	if !ok {
-		return noBoincAccount()
+		return refuse(noBoincAccount)
 	}
 	if c.Consent != nil && !s.mayAllow(c.Consent.Allow, c.Consent.Asked) {
 		return badConsent()
@@ -112,7 +107,7 @@ func (s *Boinc) change(c *ChangeBoincAccount) Answer {
 }
 
 // appear changes name and listing, by the rules that hold for every account.
-func (c *ChangeBoincAccount) appear(r *Registry, id task.AccountID) *protocol.Error {
+func (c *ChangeBoincAccount) appear(r *Registry, id task.AccountID) *Refusal {
 	a := r.accounts.At(id)
 	name, listing := cmp.Or(c.Name, a.Name), BoincListing{Listed: a.Listed != "", Team: a.Team}
 	if c.Listing != nil {
@@ -122,7 +117,7 @@ func (c *ChangeBoincAccount) appear(r *Registry, id task.AccountID) *protocol.Er
 	if listing.Listed {
 		appear.Name = name
 	}
-	if why := r.appear(&appear).Error; why != nil {
+	if why := r.appear(&appear).Refusal; why != nil {
 		return why
 	}
 	r.rename(id, name)
@@ -141,11 +136,11 @@ func (c *SetBoincLogin) apply(s *State) Answer { return s.Boinc.setLogin(c) }
 func (s *Boinc) setLogin(c *SetBoincLogin) Answer {
 	was, ok := s.ByKey(c.Key)
 	if !ok {
-		return noBoincAccount()
+		return refuse(noBoincAccount)
 	}
 	place := s.placeOf[was.Account]
 	if other, ok := s.byEmail[c.Login.Email]; ok && other != place {
-		return refuse(protocol.CodeConflict, "another account has this email address")
+		return refuse(emailInUse)
 	}
 	b := s.accounts.Edit(place)
 	delete(s.byEmail, b.Login.Email)
@@ -166,7 +161,7 @@ func (s *Boinc) close(c *CloseBoincAccount) Answer {
 	id := s.registry.accountOf[c.Key]
 	place, ok := s.placeOf[id]
 	if !ok {
-		return noBoincAccount()
+		return refuse(noBoincAccount)
 	}
 	if s.accounts.At(place).Closed {
 		return Answer{Existed: true}

@@ -124,7 +124,7 @@ func (c *SubmitChain) apply(s *State) Answer {
 	}
 	spec, err := protocol.DecodeChain(c.Chain)
 	if err != nil {
-		return refusal(protocol.AsError(err))
+		return s.cluster.refuseInvalid(protocol.AsError(err))
 	}
 	id, salt := s.cluster.identify(c.Request, c.Chain)
 	chain := Chain{
@@ -133,7 +133,7 @@ func (c *SubmitChain) apply(s *State) Answer {
 		Retention: Retention{Keep: c.Keep}, Refereeing: s.cluster.newRefereeing(salt, c.Refereeing),
 	}
 	if s.Chains.exists(chain.ID) {
-		return refuse(protocol.CodeConflict, "job %s exists", chain.ID)
+		return refuse(jobExists, chain.ID)
 	}
 	for i := range spec.Steps {
 		step := &spec.Steps[i]
@@ -142,10 +142,10 @@ func (c *SubmitChain) apply(s *State) Answer {
 		}
 		for _, l := range step.After {
 			if !l.Job.IsZero() && (!s.Chains.exists(l.Job) || s.Work.jobs.At(s.Work.numbers[l.Job]).Of != 0) { // examinations read what is not released
-				return refuse(protocol.CodeNotFound, "%s comes after the job %s, which is not in this cluster", step.Name, l.Job)
+				return refuse(linkNotFound, step.Name, l.Job)
 			}
 			if !l.Job.IsZero() && s.gone(l.Job) {
-				return refuse(protocol.CodeNotFound, "%s comes after the job %s, which is forgotten; submit that one again first", step.Name, l.Job)
+				return refuse(linkForgotten, step.Name, l.Job)
 			}
 		}
 		chain.MaxRounds += max(step.Rounds, 1)

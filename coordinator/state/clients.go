@@ -14,7 +14,7 @@ type SetMinClient struct {
 }
 
 func (c *SetMinClient) apply(s *State) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "require a client version"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toRequireClient); why != nil {
 		return refusal(why)
 	}
 	existed := s.cluster.MinClient == c.Version
@@ -45,7 +45,7 @@ type SetBoincApplication struct {
 }
 
 func (c *SetBoincApplication) apply(s *State) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "turn BOINC on"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toServeBoinc); why != nil {
 		return refusal(why)
 	}
 	next := &BoincApplication{List: c.List, Programs: slices.Clone(c.Programs)}

@@ -26,7 +26,7 @@ func (c *Forget) apply(s *State) Answer {
 	case why != nil:
 		return refusal(why)
 	case s.Account(h.Account).Key != c.Request.Key:
-		return refuse(protocol.CodeNotAllowed, "job %s belongs to another account", c.Job)
+		return refuse(notYourJob, c.Job)
 	case h.Forgotten != 0 || h.Cause == protocol.ForgetPublisher:
 		return Answer{Job: c.Job, Existed: true}
 	}
@@ -64,20 +64,20 @@ func (c *GiveNotice) apply(s *State) Answer {
 	return Answer{Existed: !changed}
 }
 
-func (c *GiveNotice) refuse(s *State) *protocol.Error {
-	n, role, what := &c.Notice, protocol.RoleModerator, "have the jobs of others forgotten"
+func (c *GiveNotice) refuse(s *State) *Refusal {
+	n, role, what := &c.Notice, protocol.RoleModerator, toGiveNotice
 	if !n.Withdraw && n.Notice < task.Millis(s.cluster.Policy.Notice)*charter.Day {
-		role, what = protocol.RoleAdmin, "have jobs forgotten at a shorter notice than the policy's"
+		role, what = protocol.RoleAdmin, toGiveShortNotice
 	}
 	switch why := s.cluster.permit(c.Request.Key, role, what); {
 	case why != nil:
 		return why
 	case len(n.Jobs) > protocol.MaxNoticed:
-		return protocol.Refuse(protocol.CodeTooLarge, "%d jobs, at most %d can be named at once", len(n.Jobs), protocol.MaxNoticed)
+		return because(noticeTooLarge, len(n.Jobs), protocol.MaxNoticed)
 	case n.Notice < 0 || n.Notice > protocol.MaxKeep:
-		return protocol.Refuse(protocol.CodeInvalid, "a notice lasts a hundred years at most")
+		return because(noticeTooLong)
 	case !n.Withdraw && (n.Reason == "" || len(n.Reason) > protocol.MaxReason):
-		return protocol.Refuse(protocol.CodeInvalid, "a notice needs a reason, of at most %d bytes", protocol.MaxReason)
+		return because(noticeNeedsReason, protocol.MaxReason)
 	}
 	for _, id := range n.Jobs {
 		if _, why := s.forgettable(id); why != nil {
@@ -88,19 +88,19 @@ func (c *GiveNotice) refuse(s *State) *protocol.Error {
 }
 
 // forgettable finds a job or a chain that has ended, and is no part of another.
-func (s *State) forgettable(id task.JobID) (Holding, *protocol.Error) {
+func (s *State) forgettable(id task.JobID) (Holding, *Refusal) {
 	h, ok := s.Holding(id)
 	switch n, isJob := s.Work.numbers[id]; {
 	case ok && h.State == JobRunning:
-		return h, protocol.Refuse(protocol.CodeConflict, "job %s is still running; cancel it first", id)
+		return h, because(jobStillRunning, id)
 	case ok:
 		return h, nil
 	case !isJob:
-		return h, protocol.Refuse(protocol.CodeNotFound, "there is no job %s", id)
+		return h, because(noSuchJob, id)
 	case s.Chains.Began(n):
-		return h, protocol.Refuse(protocol.CodeConflict, "job %s is part of the chain %s; forget that one", id, s.Chains.PlaceOf(n).Chain)
+		return h, because(forgetChainInstead, id, s.Chains.PlaceOf(n).Chain)
 	default:
-		return h, protocol.Refuse(protocol.CodeConflict, "job %s checks results of job %s, and is forgotten with that one", id, s.Work.owner(n).ID)
+		return h, because(forgetExaminedInstead, id, s.Work.owner(n).ID)
 	}
 }
 
@@ -183,9 +183,9 @@ func (s *State) retain(h Holding, r Retention) {
 }
 
 // refuseKeep says why a job cannot be kept for some time.
-func refuseKeep(keep task.Millis) *protocol.Error {
+func refuseKeep(keep task.Millis) *Refusal {
 	if keep < 0 || keep > protocol.MaxKeep {
-		return protocol.Refuse(protocol.CodeInvalid, "keep: at most 100y; leave it out to have the results kept as long as the cluster allows")
+		return because(keepTooLong)
 	}
 	return nil
 }

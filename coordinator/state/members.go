@@ -37,7 +37,7 @@ type InitCluster struct {
 
 func (c *InitCluster) apply(s *State) Answer {
 	if !s.cluster.ID.IsZero() {
-		return refuse(protocol.CodeConflict, "the cluster is already initialised, with ID %s", s.cluster.ID)
+		return refuse(alreadyInitialised, s.cluster.ID)
 	}
 	s.cluster.ID, s.cluster.Secret, s.cluster.Operator = c.ID, c.Secret, c.Operator
 	s.cluster.Anyone, s.cluster.Publishers = c.Anyone, sortedKeys(c.Publishers)
@@ -91,7 +91,7 @@ func (c *Operate) apply(s *State) Answer { return s.Members.operate(c) }
 // operate carries out an operator's wish about the coordinators. A leadership is handed on by the leader, after the log
 // has the wish; here it only gets its number.
 func (s *Members) operate(c *Operate) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change its members"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toChangeMembers); why != nil {
 		return refusal(why)
 	}
 	switch c.Action {
@@ -103,11 +103,11 @@ func (s *Members) operate(c *Operate) Answer {
 	leaving := c.Action == protocol.ActionRemove
 	i, ok := s.byNode[c.Node]
 	if !ok {
-		return refuse(protocol.CodeInvalid, "no coordinator is called %s", c.Node)
+		return refuse(noSuchNode, c.Node)
 	}
 	switch m := s.table.At(i); {
 	case m.Removed && !leaving:
-		return refuse(protocol.CodeConflict, "node %s was removed; a new coordinator joins with an empty folder and a new --name", c.Node)
+		return refuse(nodeRemoved, c.Node)
 	case m.Removed || m.Leaving == leaving:
 		return Answer{Existed: true}
 	}
@@ -117,20 +117,20 @@ func (s *Members) operate(c *Operate) Answer {
 }
 
 // refuse refuses what would give a name to a second node, bring a removed one back, or use a join token twice.
-func (s *Members) refuse(m *Member) *protocol.Error {
+func (s *Members) refuse(m *Member) *Refusal {
 	if old, ok := s.Get(m.Node); ok {
 		switch {
 		case old.Key != m.Key:
-			return protocol.Refuse(protocol.CodeConflict, "another node is or was named %s, and names are never reused; join under a new --name, adding --replace %s if that node lost its data directory", m.Node, m.Node)
+			return because(nodeNameTaken, m.Node, m.Node)
 		case old.Removed && !m.Removed:
-			return protocol.Refuse(protocol.CodeConflict, "node %s was removed from the cluster; join with an empty directory and a new --name", m.Node)
+			return because(removedNodeJoins, m.Node)
 		case m.Joining && !old.Joining:
-			return protocol.Refuse(protocol.CodeConflict, "node %s has already joined; if it lost its data directory, join under a new --name with --replace %s", m.Node, m.Node)
+			return because(nodeAlreadyJoined, m.Node, m.Node)
 		}
 	}
 	for _, other := range s.table.From(1) {
 		if m.Token != 0 && other.Token == m.Token && other.Node != m.Node {
-			return protocol.Refuse(protocol.CodeConflict, "the join token was used already, by node %s; create a new token with sheaf operator token. If you do not recognize that node, remove it", other.Node)
+			return because(joinTokenUsed, other.Node)
 		}
 	}
 	return nil
@@ -144,7 +144,7 @@ type SetPublishers struct {
 }
 
 func (c *SetPublishers) apply(s *State) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change who publishes"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toChangePublishers); why != nil {
 		return refusal(why)
 	}
 	s.setPublishers(c.Anyone, sortedKeys(c.Listed))
@@ -191,7 +191,7 @@ func (m *Member) Knows() uint16 { return max(m.Version, firstVersion) }
 // apply goes up one by one, and only as far as every member follows.
 func (c *RaiseVersion) apply(s *State) Answer {
 	if c.Version != s.Version()+1 {
-		return refuse(protocol.CodeConflict, "the cluster cannot go from version %d to version %d", s.Version(), c.Version)
+		return refuse(versionNotNext, s.Version(), c.Version)
 	}
 	var behind *Member
 	s.Members.All(func(m *Member) {
@@ -200,7 +200,7 @@ func (c *RaiseVersion) apply(s *State) Answer {
 		}
 	})
 	if behind != nil {
-		return refuse(protocol.CodeConflict, "node %s supports cluster version %d, but not %d", behind.Node, behind.Knows(), c.Version)
+		return refuse(nodeBehind, behind.Node, behind.Knows(), c.Version)
 	}
 	s.cluster.Version = c.Version
 	return Answer{}
@@ -219,7 +219,7 @@ func (s *Members) setMirror(c *Operate) Answer {
 	at := slices.IndexFunc(s.cluster.Mirrors, func(m protocol.Mirror) bool { return m.URL == c.Mirror.URL })
 	switch mirrors := slices.Clone(s.cluster.Mirrors); {
 	case c.Action == protocol.ActionForget && at < 0:
-		return refuse(protocol.CodeNotFound, "there is no mirror at %s", c.Mirror.URL)
+		return refuse(noSuchMirror, c.Mirror.URL)
 	case c.Action == protocol.ActionForget:
 		s.cluster.Mirrors = slices.Delete(mirrors, at, at+1)
 	case at >= 0 && mirrors[at] == c.Mirror:
@@ -228,7 +228,7 @@ func (s *Members) setMirror(c *Operate) Answer {
 		mirrors[at] = c.Mirror
 		s.cluster.Mirrors = mirrors
 	case len(mirrors) >= protocol.MaxMirrors:
-		return refuse(protocol.CodeTooLarge, "there are %d mirrors already, which is all that can be", len(mirrors))
+		return refuse(tooManyMirrors, len(mirrors))
 	default:
 		s.cluster.Mirrors = append(mirrors, c.Mirror)
 	}

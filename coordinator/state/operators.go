@@ -34,14 +34,13 @@ func placeOf(operators []protocol.Operator, key task.Key) int {
 
 func isAdmin(o protocol.Operator) bool { return o.Role == protocol.RoleAdmin }
 
-// permit refuses a key whose role is below the one that something needs. Sessions keep refusals, so the words for
-// somebody without a role are part of old states.
-func (c *Cluster) permit(key task.Key, needed protocol.Role, what string) *protocol.Error {
+// permit refuses a key whose role is below the one that something needs.
+func (c *Cluster) permit(key task.Key, needed protocol.Role, what phrase) *Refusal {
 	switch role := c.Role(key); {
 	case role == protocol.RoleNone:
-		return protocol.Refuse(protocol.CodeNotAllowed, "only the cluster's operator may %s", what)
+		return because(operatorsOnly, what)
 	case role < needed:
-		return role.Lacks(needed, what)
+		return because(roleTooLow, role, needed, what)
 	}
 	return nil
 }
@@ -53,7 +52,7 @@ type SetOperator struct {
 }
 
 func (c *SetOperator) apply(s *State) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change who its operators are"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toChangeOperators); why != nil {
 		return refusal(why)
 	}
 	o, all := c.Operator, s.cluster.AllOperators()
@@ -96,13 +95,13 @@ func (c *ReplaceOperator) apply(s *State) Answer {
 	at := placeOf(all, c.Lost)
 	switch m, ok := s.Members.Get(c.Node); {
 	case !ok || m.Removed || m.Joining:
-		return refuse(protocol.CodeNotAllowed, "node %s is not a full member of the cluster; use the data folder of one that is", c.Node)
+		return refuse(notFullMember, c.Node)
 	case at < 0:
-		return refuse(protocol.CodeNotFound, "key %s is no operator's; sheaf operator keys lists them", c.Lost)
+		return refuse(noSuchOperator, c.Lost)
 	case c.Lost == c.Request.Key:
 		return Answer{Existed: true}
 	case s.cluster.Role(c.Request.Key) != protocol.RoleNone:
-		return refuse(protocol.CodeConflict, "key %s is an operator's already; name a new file with --account", c.Request.Key)
+		return refuse(alreadyOperator, c.Request.Key)
 	}
 	all[at].Key = c.Request.Key
 	if why := s.Registry.refuseOperators(all); why != nil {
@@ -115,28 +114,28 @@ func (c *ReplaceOperator) apply(s *State) Answer {
 }
 
 // refuseOperators says why a list cannot be the cluster's.
-func (s *Registry) refuseOperators(all []protocol.Operator) *protocol.Error {
+func (s *Registry) refuseOperators(all []protocol.Operator) *Refusal {
 	if len(all) > protocol.MaxOperators {
-		return protocol.Refuse(protocol.CodeTooLarge, "a cluster has at most %d operators; remove one first", protocol.MaxOperators)
+		return because(tooManyOperators, protocol.MaxOperators)
 	}
 	for i, o := range all {
 		_, host := s.hostOf[o.Key]
 		_, account := s.accountOf[o.Key]
-		switch err := checkHandle(o.Name); {
-		case err != nil:
-			return protocol.Refuse(protocol.CodeInvalid, "name of an operator: %v", err)
+		switch {
+		case task.CheckHandle(o.Name) != nil:
+			return badHandle(badOperatorName, o.Name)
 		case o.Key.IsZero() || o.Role == protocol.RoleNone || o.Role > protocol.RoleAdmin || placeOf(all, o.Key) != i:
-			return protocol.Refuse(protocol.CodeInvalid, "key %s cannot have the role %s", o.Key, o.Role)
+			return because(badRole, o.Key, o.Role)
 		case slices.ContainsFunc(all[:i], func(other protocol.Operator) bool { return other.Name == o.Name }):
-			return protocol.Refuse(protocol.CodeConflict, "another operator is called %s; choose another name", o.Name)
+			return because(operatorNameTaken, o.Name)
 		case host && !account:
-			return protocol.Refuse(protocol.CodeConflict, "key %s is a machine's; an operator needs an account's key", o.Key)
+			return because(operatorIsHost, o.Key)
 		case s.AccountBanned(o.Key, s.cluster.Now) != nil:
-			return protocol.Refuse(protocol.CodeConflict, "account %s is banned; lift that first, with sheaf operator unban", o.Key)
+			return because(operatorBanned, o.Key)
 		}
 	}
 	if !slices.ContainsFunc(all, isAdmin) {
-		return protocol.Refuse(protocol.CodeConflict, "this is the cluster's last admin; make another key an admin first")
+		return because(lastAdmin)
 	}
 	return nil
 }
@@ -161,16 +160,16 @@ type ChangePublishers struct {
 }
 
 func (c *ChangePublishers) apply(s *State) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleModerator, "change who publishes"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleModerator, toChangePublishers); why != nil {
 		return refusal(why)
 	}
 	if s.cluster.Anyone {
-		return refuse(protocol.CodeConflict, "anybody may publish here, so there is no list to change; begin one with --only KEY, or keep one account out with sheaf operator ban")
+		return refuse(noPublisherList)
 	}
 	listed := slices.DeleteFunc(sortedKeys(slices.Concat(s.cluster.Publishers, c.Add)), func(key task.Key) bool { return slices.Contains(c.Remove, key) })
 	switch {
 	case len(listed) > protocol.MaxPublishers:
-		return refuse(protocol.CodeTooLarge, "%d publishers, at most %d can be listed", len(listed), protocol.MaxPublishers)
+		return refuse(tooManyPublishers, len(listed), protocol.MaxPublishers)
 	case slices.Equal(listed, s.cluster.Publishers):
 		return Answer{Existed: true}
 	}
@@ -185,7 +184,7 @@ func (c *checker) operators() {
 		return
 	}
 	why := c.s.Registry.refuseOperators(all)
-	c.expect(why == nil, "operators: %v", why)
+	c.expect(why == nil, "operators: %v", why.Worded())
 	for _, o := range all {
 		_, ok := c.s.AccountByKey(o.Key)
 		c.expect(ok, "operator %s has no account", o.Name)

@@ -16,7 +16,7 @@ type ChangePartners struct {
 }
 
 func (c *ChangePartners) apply(s *State) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change its partners"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toChangePartners); why != nil {
 		return refusal(why)
 	}
 	old := s.cluster.Partners
@@ -26,7 +26,7 @@ func (c *ChangePartners) apply(s *State) Answer {
 		case at < 0:
 			all = append(all, *c.Add)
 		case all[at].Cluster.Key != c.Add.Cluster.Key:
-			return refuse(protocol.CodeConflict, "cluster %s is already a partner with a different key; remove it first", c.Add.Cluster.ID)
+			return refuse(partnerKeyDiffers, c.Add.Cluster.ID)
 		default:
 			all[at] = *c.Add
 		}
@@ -46,19 +46,19 @@ func (c *ChangePartners) apply(s *State) Answer {
 
 // refusePartners returns why the cluster cannot have these agreements, or nil. Apply cannot use protocol.CheckPartners,
 // whose verdict on names depends on the program's Unicode tables (R3).
-func (c *Cluster) refusePartners(all []protocol.Partner) *protocol.Error {
+func (c *Cluster) refusePartners(all []protocol.Partner) *Refusal {
 	lent := 0
 	for _, p := range all {
 		if p.Cluster.ID == c.ID {
-			return protocol.Refuse(protocol.CodeInvalid, "a cluster cannot be its own partner; give the address of another cluster")
+			return because(ownPartner)
 		}
 		lent += int(p.Share)
 	}
 	switch {
 	case len(all) > protocol.MaxPartners:
-		return protocol.Refuse(protocol.CodeTooLarge, "a cluster can have at most %d partners; remove one first", protocol.MaxPartners)
+		return because(tooManyPartners, protocol.MaxPartners)
 	case lent > protocol.MaxLentPercent:
-		return protocol.Refuse(protocol.CodeInvalid, "the partners' shares would add up to %d%%, but the limit is %d%%; lower one of them", lent, protocol.MaxLentPercent)
+		return because(tooMuchLent, lent, protocol.MaxLentPercent)
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ type SetClosing struct {
 }
 
 func (c *SetClosing) apply(s *State) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "name its successor"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toNameSuccessor); why != nil {
 		return refusal(why)
 	}
 	if reflect.DeepEqual(c.Closing, s.cluster.Partners.Closing) {
@@ -110,5 +110,5 @@ func (s *State) renewPartners(formerID task.ClusterID) {
 // partners checks that the agreements are within their limits.
 func (c *checker) partners() {
 	why := c.s.cluster.refusePartners(c.s.cluster.Partners.Partners)
-	c.expect(why == nil, "partners: %v", why)
+	c.expect(why == nil, "partners: %v", why.Worded())
 }

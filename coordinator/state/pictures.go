@@ -44,7 +44,7 @@ func (s *Registry) setPicture(c *SetPicture) Answer {
 }
 
 func (s *Registry) removePicture(sender task.Key, project string) Answer {
-	id, why := s.moderatedProject(sender, project, "picture")
+	id, why := s.moderatedProject(sender, project, projectPicture)
 	if why != nil {
 		return refusal(why)
 	}
@@ -56,13 +56,13 @@ func (s *Registry) removePicture(sender task.Key, project string) Answer {
 }
 
 // moderatedProject finds a project from which the sender may remove something, as its owner or as a moderator.
-func (s *Registry) moderatedProject(sender task.Key, project, what string) (task.ProjectID, *protocol.Error) {
+func (s *Registry) moderatedProject(sender task.Key, project string, what phrase) (task.ProjectID, *Refusal) {
 	id, ok := s.projectOf[project]
 	if !ok {
-		return 0, protocol.Refuse(protocol.CodeNotFound, "there is no project named %q", project)
+		return 0, because(noProjectToModerate, project)
 	}
 	if s.accounts.At(s.projects.At(id).Owner).Key != sender && s.cluster.Role(sender) < protocol.RoleModerator {
-		return 0, protocol.Refuse(protocol.CodeNotAllowed, "only the owner of project %q or a moderator can remove its %s", project, what)
+		return 0, because(ownerOrModeratorOnly, project, what)
 	}
 	return id, nil
 }

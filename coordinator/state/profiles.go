@@ -39,7 +39,7 @@ type SetProfile struct {
 }
 
 func (c *SetProfile) apply(s *State) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change the cluster's profile"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toChangeProfile); why != nil {
 		return refusal(why)
 	}
 	p := &s.cluster.Profile
@@ -70,7 +70,7 @@ type ChangeNews struct {
 }
 
 func (c *ChangeNews) apply(s *State) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change the cluster's news"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toChangeNews); why != nil {
 		return refusal(why)
 	}
 	p := &s.cluster.Profile
@@ -82,7 +82,7 @@ func (c *ChangeNews) apply(s *State) Answer {
 	} else {
 		i := slices.IndexFunc(p.News, func(item protocol.NewsItem) bool { return item.ID == c.Change.Remove })
 		if i < 0 {
-			return refuse(protocol.CodeNotFound, "there is no news item %d; list the items with: sheaf operator news", c.Change.Remove)
+			return refuse(noSuchNews, c.Change.Remove)
 		}
 		p.News = slices.Concat(p.News[:i], p.News[i+1:])
 	}
@@ -103,7 +103,7 @@ func (c *SetProjectProfile) apply(s *State) Answer {
 func (s *Registry) setProjectProfile(sender task.Key, change *protocol.SetProjectProfile) Answer {
 	id, why := s.ownProject(sender, change.Project)
 	if change.OnlyRemoves() {
-		id, why = s.moderatedProject(sender, change.Project, "text")
+		id, why = s.moderatedProject(sender, change.Project, projectText)
 	}
 	if why != nil {
 		return refusal(why)
@@ -129,14 +129,14 @@ func (s *Registry) setProjectProfile(sender task.Key, change *protocol.SetProjec
 	return Answer{}
 }
 
-func changeLinks(links []protocol.Link, change *protocol.SetProjectProfile) ([]protocol.Link, *protocol.Error) {
+func changeLinks(links []protocol.Link, change *protocol.SetProjectProfile) ([]protocol.Link, *Refusal) {
 	find := func(url string) int {
 		return slices.IndexFunc(links, func(l protocol.Link) bool { return l.URL == url })
 	}
 	if change.RemoveLink != "" {
 		i := find(change.RemoveLink)
 		if i < 0 {
-			return nil, protocol.Refuse(protocol.CodeNotFound, "the project has no link to %s; list its links with: sheaf project profile %s", change.RemoveLink, change.Project)
+			return nil, because(noSuchLink, change.RemoveLink, change.Project)
 		}
 		links = slices.Delete(links, i, i+1)
 	}
@@ -148,7 +148,7 @@ func changeLinks(links []protocol.Link, change *protocol.SetProjectProfile) ([]p
 		return links, nil
 	}
 	if len(links) >= protocol.MaxLinks {
-		return nil, protocol.Refuse(protocol.CodeTooLarge, "a project can have at most %d links; remove one first", protocol.MaxLinks)
+		return nil, because(tooManyLinks, protocol.MaxLinks)
 	}
 	return append(links, *change.AddLink), nil
 }

@@ -420,4 +420,7 @@ type Answer struct {
 	Existed  bool             `msgpack:"x,omitempty"`
 	Acks     []byte           `msgpack:"k,omitempty"` // one protocol.Ack for each report
 	Attempts []task.AttemptID `msgpack:"a,omitempty"` // handed out
+
+	// Refusal is how commands return an Error, and how sessions store it. It is always nil in a Result.
+	Refusal *Refusal `msgpack:"r,omitempty" since:"4"`
 }

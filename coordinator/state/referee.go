@@ -22,16 +22,16 @@ const (
 )
 
 // refereeFor finds the project whose referee a host is enrolled as; 0 for a volunteer's.
-func (s *Registry) refereeFor(c *Enrol) (task.ProjectID, *protocol.Error) {
+func (s *Registry) refereeFor(c *Enrol) (task.ProjectID, *Refusal) {
 	if c.Referee == "" {
 		return 0, nil
 	}
 	id, ok := s.projectOf[c.Referee]
 	if !ok {
-		return 0, protocol.Refuse(protocol.CodeNotFound, "there is no project %q to be a referee for", c.Referee)
+		return 0, because(noProjectToReferee, c.Referee)
 	}
 	if owner := s.accounts.At(s.projects.At(id).Owner); owner.Key != c.Account {
-		return 0, protocol.Refuse(protocol.CodeNotAllowed, "the project %q belongs to another account, %s (%s...), and only its own machines can be referees for it; name that account's key with --account FILE", c.Referee, owner.Name, owner.Key.String()[:12])
+		return 0, because(refereeOfOtherAccount, c.Referee, owner.Name, owner.Key.String()[:12])
 	}
 	return id, nil
 }

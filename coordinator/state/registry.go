@@ -89,16 +89,16 @@ func (c *Enrol) apply(s *State) Answer {
 	if id, ok := s.Registry.hostOf[c.Request.Key]; ok {
 		h := s.Host(id)
 		if owner := s.Account(h.Account); owner.Key != c.Account {
-			return refuse(protocol.CodeConflict, "this host is enrolled under another account (%s); use a new data folder for this one", owner.Key)
+			return refuse(hostOfOtherAccount, owner.Key)
 		}
 		if h.Referee != project {
-			return refuse(protocol.CodeConflict, "this host is enrolled already, and a referee is one from the beginning, and for one project; use a new data folder for this one")
+			return refuse(refereeStatusFixed)
 		}
 		s.Registry.enrolAgain(id, c)
 		return Answer{Existed: true}
 	}
 	if _, ok := s.Registry.accountOf[c.Request.Key]; ok || c.Request.Key == c.Account {
-		return refuse(protocol.CodeConflict, "a host needs a key of its own, this one is an account's")
+		return refuse(hostKeyIsAccount)
 	}
 	if why := s.Registry.AccountBanned(c.Account, s.cluster.Now); why != nil {
 		return refusal(why)
@@ -200,17 +200,17 @@ func (c *Appear) apply(s *State) Answer { return s.Registry.appear(c) }
 func (s *Registry) appear(c *Appear) Answer {
 	id, ok := s.accountOf[c.Request.Key]
 	if !ok {
-		return refuse(protocol.CodeUnknownKey, "account %s is not known here; it is once it has a machine or a project", c.Request.Key)
+		return refuse(noAccountToList, c.Request.Key)
 	}
 	if why := s.AccountBanned(c.Request.Key, s.cluster.Now); why != nil && c.Name != "" {
 		return refusal(why)
 	}
 	if c.Team != "" {
-		if err := checkHandle(c.Team); err != nil && c.TeamName == "" && s.Team(c.Team) == nil {
-			return refuse(protocol.CodeInvalid, "team: %v", err)
+		if task.CheckHandle(c.Team) != nil && c.TeamName == "" && s.Team(c.Team) == nil {
+			return refusal(badHandle(badTeamName, c.Team))
 		}
 		if c.Name == "" {
-			return refuse(protocol.CodeInvalid, "the team %s cannot list an account without a name", c.Team)
+			return refuse(teamNeedsName, c.Team)
 		}
 	}
 	if a := s.accounts.At(id); a.Listed == c.Name && a.Team == c.Team && (c.TeamName == "" || a.TeamName == c.TeamName) {
@@ -234,13 +234,13 @@ func (c *CreateProject) apply(s *State) Answer { return s.Registry.createProject
 // createProject makes a project of the sender's. Making it again changes nothing but the description, where that is asked for;
 // a name that is somebody else's is refused.
 func (s *Registry) createProject(c *CreateProject) Answer {
-	if err := checkHandle(c.Name); err != nil {
-		return refuse(protocol.CodeInvalid, "project: %v", err)
+	if task.CheckHandle(c.Name) != nil {
+		return refusal(badHandle(badProjectName, c.Name))
 	}
 	if id, ok := s.projectOf[c.Name]; ok {
 		p := s.projects.At(id)
 		if s.accounts.At(p.Owner).Key != c.Request.Key {
-			return refuse(protocol.CodeConflict, "the project %q belongs to another account; choose another name", c.Name)
+			return refuse(projectNameTaken, c.Name)
 		}
 		if c.Describe && p.Description != c.Description {
 			if _, err := s.ownProject(c.Request.Key, c.Name); err != nil { // who may not publish any more may not write here either
@@ -254,10 +254,10 @@ func (s *Registry) createProject(c *CreateProject) Answer {
 		return refusal(why)
 	}
 	if !s.MayPublish(c.Request.Key) {
-		return refuse(protocol.CodeNotAllowed, "this cluster lists who may publish, and account %s is not on the list; ask its operator", c.Request.Key)
+		return refuse(notListedPublisher, c.Request.Key)
 	}
 	if _, host := s.hostOf[c.Request.Key]; host {
-		return refuse(protocol.CodeConflict, "key %s is a host's; a project belongs to an account, which has a key of its own", c.Request.Key)
+		return refuse(ownerIsHost, c.Request.Key)
 	}
 	owner := s.account(c.Request.Key, c.AccountName)
 	id := pages.Append(&s.projects, Project{
@@ -289,8 +289,8 @@ func (s *Registry) publish(c *Publish) Answer {
 	if err != nil {
 		return refusal(err)
 	}
-	if err := checkHandle(c.App); err != nil {
-		return refuse(protocol.CodeInvalid, "app: %v", err)
+	if task.CheckHandle(c.App) != nil {
+		return refusal(badHandle(badAppName, c.App))
 	}
 	appKey := appKey{project, c.App}
 	app, ok := s.appOf[appKey]
@@ -298,7 +298,7 @@ func (s *Registry) publish(c *Publish) Answer {
 	if id, known := s.versionOf[versionKey]; known {
 		// A job names a program, not an app: it must be clear which one it is.
 		if of := s.versions.At(id).App; of != app {
-			return refuse(protocol.CodeConflict, "the program %s is published as app %q of project %q already; publish it under that name", c.Program.Short(), s.apps.At(of).Name, c.Project)
+			return refuse(publishedAsOtherApp, c.Program.Short(), s.apps.At(of).Name, c.Project)
 		}
 		return Answer{Existed: true}
 	}
@@ -318,29 +318,29 @@ func (s *Registry) publish(c *Publish) Answer {
 // MaySubmit returns why a key may not submit to a project, or nil. Whether a ban holds, the caller's clock says better.
 func (s *Registry) MaySubmit(key task.Key, project string) error {
 	if _, why := s.publishesIn(key, project); why != nil {
-		return why
+		return why.Worded()
 	}
 	return nil
 }
 
 // ownProject is a project by name, if it is the key's, and the key may use it now.
-func (s *Registry) ownProject(key task.Key, name string) (task.ProjectID, *protocol.Error) {
+func (s *Registry) ownProject(key task.Key, name string) (task.ProjectID, *Refusal) {
 	if why := s.AccountBanned(key, s.cluster.Now); why != nil {
 		return 0, why
 	}
 	return s.publishesIn(key, name)
 }
 
-func (s *Registry) publishesIn(key task.Key, name string) (task.ProjectID, *protocol.Error) {
+func (s *Registry) publishesIn(key task.Key, name string) (task.ProjectID, *Refusal) {
 	id, ok := s.projectOf[name]
 	if !ok {
-		return 0, protocol.Refuse(protocol.CodeNotFound, "there is no project %q; create it first", name)
+		return 0, because(noProjectToPublishIn, name)
 	}
 	if s.accounts.At(s.projects.At(id).Owner).Key != key {
-		return 0, protocol.Refuse(protocol.CodeNotAllowed, "the project %q belongs to another account", name)
+		return 0, because(notYourProject, name)
 	}
 	if !s.MayPublish(key) {
-		return 0, protocol.Refuse(protocol.CodeNotAllowed, "account %s may no longer publish in this cluster; ask its operator", key)
+		return 0, because(noLongerPublisher, key)
 	}
 	return id, nil
 }

@@ -211,7 +211,7 @@ func (s *State) fits() error {
 			return dangling("app version", i)
 		}
 	}
-	if err := errors.Join(s.Log.fits(), s.Boinc.fits(), s.Giving.fits()); err != nil {
+	if err := errors.Join(s.Log.fits(), s.Sessions.fits(), s.Boinc.fits(), s.Giving.fits()); err != nil {
 		return err
 	}
 	for i, c := range s.Trust.convictions.table.From(0) {

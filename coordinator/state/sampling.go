@@ -89,7 +89,7 @@ func (s *Registry) MayReferee(key task.Key, publisher task.AccountID) bool {
 }
 
 // RefuseScope returns why a key may not be the referee of a scope, or nil.
-func (s *State) RefuseScope(key task.Key, scope protocol.Scope) *protocol.Error {
+func (s *State) RefuseScope(key task.Key, scope protocol.Scope) *Refusal {
 	var publisher task.AccountID
 	found := true
 	if !scope.Job.IsZero() {
@@ -103,9 +103,9 @@ func (s *State) RefuseScope(key task.Key, scope protocol.Scope) *protocol.Error 
 	}
 	switch {
 	case !found:
-		return protocol.Refuse(protocol.CodeNotFound, "there is no such job or project to referee")
+		return because(noSuchScope)
 	case !s.Registry.MayReferee(key, publisher):
-		return protocol.Refuse(protocol.CodeNotAllowed, "account %s is neither the publisher nor one of the cluster's referees", key)
+		return because(notReferee, key)
 	}
 	return nil
 }
@@ -202,10 +202,10 @@ func (s *jobTable) Complete(stage task.StageID) bool {
 }
 
 // RefereedStage finds the stage that a referee's request is about.
-func (s *State) RefereedStage(key task.Key, job task.JobID, level uint8) (task.StageID, *protocol.Error) {
+func (s *State) RefereedStage(key task.Key, job task.JobID, level uint8) (task.StageID, *Refusal) {
 	j := s.Work.jobs.At(s.Work.numbers[job])
 	if int(level) >= len(j.Stages) || !j.Sampled() {
-		return 0, protocol.Refuse(protocol.CodeNotFound, "job %s has no level %d that takes rulings", job, level)
+		return 0, because(noSuchLevel, job, level)
 	}
 	return j.Stages[level], s.RefuseScope(key, protocol.Scope{Job: job})
 }
@@ -221,19 +221,19 @@ func (c *EndSample) apply(s *State) Answer {
 	if why != nil {
 		return refusal(why)
 	}
-	return Answer{Error: s.Work.certify(stage, c.Sample.Reopened, c.Sample.Certificate)}
+	return refusal(s.Work.certify(stage, c.Sample.Reopened, c.Sample.Certificate))
 }
 
 // certify lets a stage be released, or stops its job if the referee has given up. A final stage keeps its best sample.
-func (s *Work) certify(stage task.StageID, reopened uint64, c protocol.Certificate) *protocol.Error {
+func (s *Work) certify(stage task.StageID, reopened uint64, c protocol.Certificate) *Refusal {
 	st := s.stages.At(stage)
 	was := st.Sampling.Certificate
 	open := was == nil && !s.stageReleased(stage)
 	switch {
 	case c.Sample > st.Count || c.Round > maxRound || s.jobOf(stage).Of != 0:
-		return protocol.Refuse(protocol.CodeInvalid, "the sample does not fit the job")
+		return because(sampleMismatch)
 	case open && (reopened != st.Sampling.Reopened || !c.Refuted && !s.Complete(stage)):
-		return protocol.Refuse(protocol.CodeConflict, "the results have changed since the sample was compared with them")
+		return because(sampleOutdated)
 	case was != nil && !was.Refuted && !c.Refuted && c.Sample <= was.Sample:
 		return nil
 	}

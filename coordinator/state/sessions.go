@@ -5,7 +5,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/internal/planted"
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -44,7 +43,7 @@ func (s *Sessions) rebuild() {
 	}
 }
 
-func refused(e *protocol.Error) Result { return Result{Answer: refusal(e)} }
+func refused(e *protocol.Error) Result { return Result{Answer: Answer{Error: e}} }
 
 // Precheck says what is known of a request before it is proposed: whether it was carried out already (then result is
 // its answer), or is refused as it stands. now is cluster time by the leader's clock, which runs ahead of the last
@@ -66,7 +65,7 @@ func (s *Sessions) Precheck(q Request, now task.Millis) (result Result, known bo
 	case q.Sum != last.Sum:
 		return refused(protocol.Refuse(protocol.CodeReusedNumber, "request number %d was already used for a different request; if two programs share a key or a data directory, give each its own", q.Number)), true
 	}
-	return Result{Answer: last.Answer, Repeated: true}, true
+	return Result{Answer: last.Answer.worded(), Repeated: true}, true
 }
 
 // Last is the number of the last request of a session that was carried out, and when the session was opened; or zeros.
@@ -79,12 +78,16 @@ func (s *Sessions) Last(key task.Key, id task.SessionID) (number uint64, opened 
 }
 
 // once carries out a request once (R2): do runs only for a number above the session's last, and what it answers is kept
-// for a repetition. Refusals by do are kept too, so their wording is part of the digest and must never change.
+// for a repetition. That includes refusals, which older cluster versions store as text.
 func (s *Sessions) once(q Request, do func() Answer) Result {
 	if r, known := s.Precheck(q, s.cluster.Now); known {
 		return r
 	}
-	answer := do()
+	kept := do()
+	answer := kept.worded()
+	if s.cluster.Version < reasonsSince {
+		kept = answer
+	}
 	key := sessionKey{q.Key, q.Session}
 	i, ok := s.places[key]
 	if !ok && answer.Error != nil && !s.registry.knows(q.Key) {
@@ -97,7 +100,7 @@ func (s *Sessions) once(q Request, do func() Answer) Result {
 	r := s.table.Edit(i)
 	*r = Session{
 		Key: q.Key, ID: q.Session, Opened: q.Opened, Touched: s.cluster.serviceTime(),
-		Last: q.Number, Sum: q.Sum, Answer: answer,
+		Last: q.Number, Sum: q.Sum, Answer: kept,
 	}
 	return Result{Answer: answer}
 }
@@ -152,10 +155,12 @@ func (s *Sessions) outlivedHost(r *Session) bool {
 	return ok && s.registry.hosts.At(id).Ended()
 }
 
-// checkHandle is task.CheckHandle with the released wording, which sessions store.
-func checkHandle(name string) error {
-	if task.CheckHandle(name) == nil {
-		return nil
+// fits checks that this program can word every stored refusal.
+func (s *Sessions) fits() error {
+	for i, session := range s.table.From(1) {
+		if r := session.Answer.Refusal; r != nil && !r.known() {
+			return fmt.Errorf("session %d has an unknown refusal: %+v", i, *r)
+		}
 	}
-	return fmt.Errorf("name %q: want 1 to %d of a-z, 0-9 and single dashes inside, and not all", quantity.Clip(name, 80), task.MaxHandleBytes)
+	return nil
 }

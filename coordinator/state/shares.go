@@ -290,11 +290,11 @@ type SetPolicy struct {
 // apply announces a policy. One with other prices holds only after the notice that the present one promises; what is
 // asked for later takes the place of what was to come.
 func (c *SetPolicy) apply(s *State) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change its policy"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toChangePolicy); why != nil {
 		return refusal(why)
 	}
 	if err := c.Policy.Check(); err != nil {
-		return refuse(protocol.CodeInvalid, "%v", err)
+		return s.cluster.refuseInvalid(protocol.Refuse(protocol.CodeInvalid, "%v", err))
 	}
 	now, latest, p := &s.cluster.Policy, s.Shares.latestPolicy(), c.Policy
 	p.Version = latest.Version
@@ -302,7 +302,7 @@ func (c *SetPolicy) apply(s *State) Answer {
 	case p == latest:
 		return Answer{Existed: true}
 	case c.Policy.Version != latest.Version: // it would undo what somebody else has decided
-		return refuse(protocol.CodeConflict, "the policy was changed meanwhile: version %d is the latest, and this is a change of version %d; look at it, and change that one", latest.Version, c.Policy.Version)
+		return refuse(policyOutdated, latest.Version, c.Policy.Version)
 	}
 	p.Version++
 	s.cluster.Coming, s.cluster.From = p, s.cluster.Now+task.Millis(now.Days(&p))*charter.Day
@@ -328,15 +328,15 @@ type Admit struct {
 
 // apply puts a project into a class. A newcomer's is one for some time.
 func (c *Admit) apply(s *State) Answer {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "admit projects to a class"); why != nil {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toAdmit); why != nil {
 		return refusal(why)
 	}
 	id, ok := s.Registry.projectOf[c.Project]
 	if !ok {
-		return refuse(protocol.CodeNotFound, "there is no project %q", c.Project)
+		return refuse(noProjectToAdmit, c.Project)
 	}
 	if c.Class >= charter.Guest {
-		return refuse(protocol.CodeInvalid, "a project is a guest's as long as nobody vouches for its account; admit it as open, newcomer, education or civic")
+		return refuse(guestClassAutomatic)
 	}
 	if p := s.Project(id); p.Class == c.Class && p.Until == 0 {
 		return Answer{Existed: true}

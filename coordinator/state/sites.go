@@ -38,18 +38,18 @@ func (c *SetSite) apply(s *State) Answer {
 	return Answer{}
 }
 
-func (c *SetSite) refuse(s *State) *protocol.Error {
-	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, "change the trusted sites"); why != nil || c.Name == "" {
+func (c *SetSite) refuse(s *State) *Refusal {
+	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toChangeSites); why != nil || c.Name == "" {
 		return why
 	}
 	id := s.Registry.accountOf[c.Account]
 	switch {
 	case c.Account.IsZero() || s.Registry.hostOf[c.Account] != 0:
-		return protocol.Refuse(protocol.CodeInvalid, "%s is not an account's key; list the accounts with: sheaf operator accounts", c.Account)
+		return because(siteNotAccount, c.Account)
 	case s.Account(id).Ban.Holds(s.cluster.Now):
-		return protocol.Refuse(protocol.CodeConflict, "account %s is banned; lift the ban first", c.Account)
+		return because(siteBanned, c.Account)
 	case len(s.cluster.Sites) >= protocol.MaxSites && !s.cluster.Trusts(id):
-		return protocol.Refuse(protocol.CodeConflict, "a cluster can trust at most %d sites; remove one first", protocol.MaxSites)
+		return because(tooManySites, protocol.MaxSites)
 	}
 	return nil
 }

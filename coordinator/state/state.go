@@ -6,7 +6,7 @@
 //
 // Apply holds facts, preconditions and transitions: "task 7 waits, so host 3 may have it until T". What the leader chose
 // (which task) or read from blobs arrives as a command; Apply checks that it still holds, and otherwise rejects it with
-// a *protocol.Error or skips that part. Apply itself judges results as they arrive: only jobs from before version 2 of
+// a Refusal or skips that part. Apply itself judges results as they arrive: only jobs from before version 2 of
 // the cluster get their verdicts by a command (Judge). A command that cannot be decoded must stop the node (R4), so the
 // caller must not continue after an error from DecodeEntry.
 //
@@ -25,7 +25,6 @@ package state
 
 import (
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
-	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -105,19 +104,12 @@ func (s *State) Apply(now task.Millis, commands []Command) []Result {
 
 func (s *State) apply(c Command) Result {
 	if _, first := c.(*InitCluster); !first && s.cluster.ID.IsZero() {
-		return Result{Answer: refusal(protocol.Refuse(protocol.CodeConflict, "the cluster has not been initialised"))}
+		return refused(because(notInitialised).Worded())
 	}
 	if r, ok := c.(requested); ok {
 		return s.Sessions.once(r.request(), func() Answer { return c.apply(s) })
 	}
-	return Result{Answer: c.apply(s)}
-}
-
-func refusal(e *protocol.Error) Answer { return Answer{Error: e} }
-
-// refuse returns the answer that rejects a command with a code and a message.
-func refuse(code protocol.Code, format string, args ...any) Answer {
-	return refusal(protocol.Refuse(code, format, args...))
+	return Result{Answer: c.apply(s).worded()}
 }
 
 // rebuild derives from the tables what is found by maps and sets.

@@ -23,11 +23,11 @@ func (c *Vouch) apply(s *State) Answer { return s.Registry.vouch(c) }
 func (s *Registry) vouch(c *Vouch) Answer {
 	from, ok := s.accountOf[c.Request.Key]
 	if !ok {
-		return refuse(protocol.CodeUnknownKey, "account %s is not known here", c.Request.Key)
+		return refuse(voucherUnknown, c.Request.Key)
 	}
 	id, ok := s.accountOf[c.Account]
 	if !ok {
-		return refuse(protocol.CodeNotFound, "account %s is not known here; it is once it has a project or a machine", c.Account)
+		return refuse(vouchedUnknown, c.Account)
 	}
 	if why := s.AccountBanned(c.Request.Key, s.cluster.Now); why != nil {
 		return refusal(why)
@@ -36,13 +36,13 @@ func (s *Registry) vouch(c *Vouch) Answer {
 	policy := &s.cluster.Policy
 	switch a := s.accounts.At(from); {
 	case from == id:
-		return refuse(protocol.CodeInvalid, "an account cannot vouch for itself")
+		return refuse(vouchForSelf)
 	case s.vouchedFor(id) || slices.Contains(s.accounts.At(id).Vouchers, from):
 		return Answer{Existed: true}
 	case !operator && !s.vouchedFor(from):
-		return refuse(protocol.CodeNotAllowed, "nobody has vouched for account %s itself, so it can vouch for nobody", a.Key)
+		return refuse(voucherIsGuest, a.Key)
 	case !operator && len(s.recentVouches(a)) >= int(policy.Vouches):
-		return refuse(protocol.CodeNotAllowed, "an account may vouch for %d others in %d days; the operator can vouch for more", policy.Vouches, quarter/charter.Day)
+		return refuse(tooManyVouches, policy.Vouches, quarter/charter.Day)
 	}
 	if operator {
 		s.accounts.Edit(id).Known = true

@@ -168,14 +168,14 @@ func (c *SubmitJob) apply(s *State) Answer {
 	}
 	spec, err := protocol.DecodeSpec(c.Spec)
 	if err != nil {
-		return refusal(protocol.AsError(err))
+		return s.cluster.refuseInvalid(protocol.AsError(err))
 	}
 	id, salt := s.cluster.identify(c.Request, c.Spec)
 	if s.Chains.exists(id) {
-		return refuse(protocol.CodeConflict, "job %s exists", id)
+		return refuse(jobExists, id)
 	}
 	if first, ok := s.Work.numbers[spec.Continues]; !spec.Continues.IsZero() && (!ok || s.Work.jobs.At(first).Project != project) {
-		return refuse(protocol.CodeNotFound, "project %q has no job %s that this one could continue", c.Project, spec.Continues)
+		return refuse(noJobToContinue, c.Project, spec.Continues)
 	}
 	job, why := s.Work.newJob(id, s.Registry.accountOf[c.Request.Key], project, spec)
 	if why != nil {
@@ -184,9 +184,9 @@ func (c *SubmitJob) apply(s *State) Answer {
 	job.Spec, job.Retention.Keep, job.Refereeing = c.Spec, c.Keep, s.cluster.newRefereeing(salt, c.Refereeing)
 	switch {
 	case c.Within < 0 || c.Within > MaxWithin:
-		return refuse(protocol.CodeInvalid, "the job asks for %d days in which it is to be done; at most 366 can be agreed on", c.Within/charter.Day)
+		return refuse(withinTooLong, c.Within/charter.Day)
 	case c.Within > 0 && spec.Slack >= c.Within:
-		return refuse(protocol.CodeInvalid, "the job may wait %d minutes for cleaner power, its slack, and is to be done within %d; give it less slack, or more time", spec.Slack/60_000, c.Within/60_000)
+		return refuse(slackTooLong, spec.Slack/60_000, c.Within/60_000)
 	}
 	job.Terms = s.Shares.agree(&job, spec, c)
 	s.Work.addJob(job, spec, spec.Split.Index())
@@ -194,20 +194,20 @@ func (c *SubmitJob) apply(s *State) Answer {
 }
 
 // newJob returns a record for addJob, without its Spec. It rejects a job whose programs the project has not published.
-func (s *Work) newJob(id task.JobID, account task.AccountID, project task.ProjectID, spec *task.JobSpec) (job Job, why *protocol.Error) {
-	version := func(program task.Digest, meter uint16, what string) task.VersionID {
+func (s *Work) newJob(id task.JobID, account task.AccountID, project task.ProjectID, spec *task.JobSpec) (job Job, why *Refusal) {
+	version := func(program task.Digest, meter uint16, what phrase) task.VersionID {
 		v, ok := s.registry.versionOf[versionKey{project, program, meter}]
 		if !ok && why == nil {
-			why = protocol.Refuse(protocol.CodeNotFound, "the program %s%s is not published in project %q; publish it first", program.Short(), what, s.registry.projects.At(project).Name)
+			why = because(programNotPublished, program.Short(), what, s.registry.projects.At(project).Name)
 		}
 		return v
 	}
-	job = Job{ID: id, Account: account, Project: project, Map: version(spec.Program, spec.Meter, "")}
+	job = Job{ID: id, Account: account, Project: project, Map: version(spec.Program, spec.Meter, noPhrase)}
 	if spec.Reduce != nil {
-		job.Reduce = version(spec.Reduce.Program, spec.Reduce.Meter, " of the reduction")
+		job.Reduce = version(spec.Reduce.Program, spec.Reduce.Meter, ofReduction)
 	}
 	if program, meter := spec.Examiner(); !program.IsZero() {
-		job.Examiner = version(program, meter, " that checks the results")
+		job.Examiner = version(program, meter, ofExaminer)
 	}
 	return job, why
 }
@@ -274,7 +274,7 @@ type CancelJob struct {
 // nothing.
 func (c *CancelJob) apply(s *State) Answer {
 	if c.Reason != "" {
-		if why := s.cluster.permit(c.Request.Key, protocol.RoleModerator, "cancel the jobs of others"); why != nil {
+		if why := s.cluster.permit(c.Request.Key, protocol.RoleModerator, toCancelJobs); why != nil {
 			return refusal(why)
 		}
 	}
@@ -287,11 +287,11 @@ func (s *State) cancel(id task.JobID, by task.Key, reason string) Answer {
 	operator := reason != ""
 	switch {
 	case !s.Chains.exists(id):
-		return refuse(protocol.CodeNotFound, "there is no job %s", id)
+		return refuse(noSuchJob, id)
 	case !operator && s.Account(h.Account).Key != by:
-		return refuse(protocol.CodeNotAllowed, "job %s belongs to another account", id)
+		return refuse(notYourJob, id)
 	case s.Work.jobs.At(h.Job).Of != 0 && (!operator || h.State == JobRunning):
-		return refuse(protocol.CodeNotAllowed, "job %s checks results of another one, and ends by itself", id)
+		return refuse(examEndsItself, id)
 	case h.State != JobRunning:
 		return Answer{Job: id, Existed: true}
 	case operator:

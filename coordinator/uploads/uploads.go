@@ -89,7 +89,7 @@ func (s *Server) ServeBlob(w http.ResponseWriter, r *http.Request) error {
 			// The leader may know better than this node, which may have just come up.
 			return 0, answer.Later(300, "this coordinator does not yet recognize account %s as a publisher", key)
 		case banned != nil:
-			return 0, banned
+			return 0, banned.Worded()
 		}
 		return 0, protocol.Refuse(protocol.CodeNotAllowed, "account %s may not publish in this cluster; ask the cluster's operator", key)
 	})

@@ -20,7 +20,7 @@ func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case,
 	stalls := map[int]*state.Stall{}
 	var refused *protocol.Error
 	s.Node.View(func(v *state.State) {
-		if refused = v.RefuseScope(reader, scope); refused != nil {
+		if refused = v.RefuseScope(reader, scope).Worded(); refused != nil {
 			return
 		}
 		jobs := jobsIn(v, scope, reader, now)
