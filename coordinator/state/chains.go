@@ -7,6 +7,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/protocol/rounds"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -265,12 +266,10 @@ func (s *Chains) endRound(c *EndRound) {
 	round.Ended, round.Printed = true, c.Printed
 	chain.Rounds++
 	s.events++
-	switch last := c.Round >= x.spec.Rounds; {
-	case c.Empty && x.spec.Rounds > 0:
-		s.stop(number, s.ownStop(task.StopNothing, c.Step, c.Round))
-	case last && x.spec.UntilEnough && !c.Enough:
-		s.stop(number, s.ownStop(task.StopNeverEnough, c.Step, c.Round))
-	case last || c.Enough:
+	switch more, cause := rounds.Next(x.spec, c.Round, c.Empty, c.Enough); {
+	case cause != 0:
+		s.stop(number, s.ownStop(cause, c.Step, c.Round))
+	case !more:
 		s.steps.Edit(c.Step).Done = true
 		chain.Done++
 		if chain.Done == chain.Steps {

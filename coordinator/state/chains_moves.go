@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/protocol/rounds"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -76,7 +77,7 @@ func (s *Chains) move(step StepNumber) (m Move, due bool) {
 	m.Kind, m.Round = MoveBegin, m.Round+1
 	m.Reads, due = s.sources(step, m.Round), true
 	for i, from := range m.Reads {
-		cause, final := s.fitness(from, x.spec.Partial)
+		cause, final := s.fitness(from, x.spec)
 		m.Reads[i].Stop, due = s.sourceStop(cause, step, m.Round, from), due && final
 		if cause != 0 {
 			m.Kind, m.Stop = MoveStop, m.Reads[i].Stop
@@ -93,11 +94,11 @@ func (s *Chains) move(step StepNumber) (m Move, due bool) {
 
 // endMove is what is due at a step whose last round has not ended.
 func (s *Chains) endMove(m Move, job task.JobNumber) (_ Move, due bool) {
-	switch j := s.work.jobs.At(job); {
-	case j.State == JobCancelled:
+	switch failed := rounds.Failed(m.Spec, s.work.FailedInPart(job)); {
+	case s.work.jobs.At(job).State == JobCancelled:
 		m.Kind, m.Stop = MoveStop, s.ownStop(task.StopCancelled, m.Step, m.Round)
-	case m.Spec.Rounds > 0 && s.work.FailedInPart(job):
-		m.Kind, m.Stop = MoveStop, s.ownStop(task.StopRoundFailed, m.Step, m.Round)
+	case failed != 0:
+		m.Kind, m.Stop = MoveStop, s.ownStop(failed, m.Step, m.Round)
 	case s.trust.settled(job):
 		m.Kind, m.Reads = MoveEnd, []Source{{Job: job}}
 	}
@@ -105,7 +106,7 @@ func (s *Chains) endMove(m Move, job task.JobNumber) (_ Move, due bool) {
 }
 
 // fitness says why nothing can go on from a source, or else whether its result is final.
-func (s *Chains) fitness(from Source, partial bool) (cause task.StopCause, final bool) {
+func (s *Chains) fitness(from Source, step *task.Step) (cause task.StopCause, final bool) {
 	switch {
 	case from.marked:
 		return task.StopCorrected, false
@@ -113,10 +114,9 @@ func (s *Chains) fitness(from Source, partial bool) (cause task.StopCause, final
 		return task.StopCancelled, false
 	case from.state == JobRunning:
 		return 0, false
-	case !partial && s.work.FailedInPart(from.Job):
-		return task.StopSourceFailed, false
 	}
-	return 0, s.trust.settled(from.Job)
+	cause = rounds.SourceFailed(step, s.work.FailedInPart(from.Job))
+	return cause, cause == 0 && s.trust.settled(from.Job)
 }
 
 // sources are the results that a round reads and the round before has not.

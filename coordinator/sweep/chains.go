@@ -1,7 +1,6 @@
 package sweep
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/protocol/rounds"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -89,7 +89,7 @@ func (s *chaining) begin(ctx context.Context, m state.Move) (state.Command, erro
 			return nil, err
 		}
 		files = append(files, result.ResultFiles(from.Name)...)
-		if from.Stop.Cause, from.Stop.Detail = unreadable(m, &result, files); from.Stop.Cause != 0 {
+		if from.Stop.Cause, from.Stop.Detail = rounds.Unreadable(m.Spec, m.Round, &result, files); from.Stop.Cause != 0 {
 			return &state.StopChain{Step: m.Step, Stop: from.Stop}, nil
 		}
 		for i, t := range result.Outputs {
@@ -99,17 +99,6 @@ func (s *chaining) begin(ctx context.Context, m state.Move) (state.Command, erro
 		}
 	}
 	return &state.BeginRound{Step: m.Step, Round: m.Round, Results: files, Errata: m.Errata}, read.end(ctx)
-}
-
-// unreadable says why a round cannot read a result, given all of its files so far.
-func unreadable(m state.Move, result *task.JobResult, files []task.Input) (cause task.StopCause, detail string) {
-	if err := cmp.Or(result.Check(), protocol.CheckRound(m.Spec, m.Round, files)); err != nil {
-		return task.StopTooLarge, err.Error()
-	}
-	if result.Empty() {
-		return task.StopNothing, ""
-	}
-	return 0, ""
 }
 
 // end reads what a round's result says. Of a step without rounds that matters only where it is one task's.

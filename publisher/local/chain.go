@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/protocol/rounds"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
@@ -221,11 +222,11 @@ func (c *Chain) Table(ctx context.Context, reader table.Reader) (table.Table, er
 	}
 	c.mu.RUnlock() // reading thousands of finished rounds must not hold up the next round
 	if hasRounds {
-		rounds, err := folder.Rounds()
+		rows, err := folder.Rounds()
 		if job != nil && job.round.Step.Rounds > 0 {
-			rounds = append(rounds, table.Round{Step: job.round.Step.Name, Number: job.round.Number, Job: job.ID})
+			rows = append(rows, table.Round{Step: job.round.Step.Name, Number: job.round.Number, Job: job.ID})
 		}
-		return reader.Rounds(rounds), err
+		return reader.Rounds(rows), err
 	}
 	t, _, err := folder.Table(reader)
 	return t, err
@@ -291,20 +292,12 @@ func (r Round) String() string {
 
 // goesOn reports whether another round follows one that has ended, or returns why the chain must stop.
 func (r Round) goesOn() (more bool, why *task.Stop) {
-	stop := func(cause task.StopCause) { why = &task.Stop{Cause: cause, Step: r.Step.Name, Round: r.Number} }
-	switch {
-	case r.Step.Rounds == 0:
-	case r.Failure != "":
-		stop(task.StopRoundFailed)
-	case r.Result().Empty():
-		stop(task.StopNothing)
-	case r.Result().Enough():
-	case r.Number < r.Step.Rounds:
-		return true, nil
-	case r.Step.UntilEnough:
-		stop(task.StopNeverEnough)
+	result := r.Result()
+	more, cause := rounds.Next(r.Step, r.Number, result.Empty(), result.Enough())
+	if cause = cmp.Or(rounds.Failed(r.Step, r.Failure != ""), cause); cause != 0 {
+		return false, &task.Stop{Cause: cause, Step: r.Step.Name, Round: r.Number}
 	}
-	return false, why
+	return more, nil
 }
 
 // next plans a job with the results that it reads, or returns why the chain must stop.
@@ -324,13 +317,8 @@ func (c *Chain) next(step int, round uint32) (*publisher.Plan, *task.Stop) {
 		result := from.Result()
 		files := result.ResultFiles(l.Name)
 		results = append(results, files...)
-		switch err := cmp.Or(result.Check(), protocol.CheckRound(s, round, results)); {
-		case from.Failure != "" && !s.Partial:
-			stop.Cause = task.StopSourceFailed
-		case err != nil:
-			stop.Cause, stop.Detail = task.StopTooLarge, err.Error()
-		case len(files) == 0:
-			stop.Cause = task.StopNothing
+		if stop.Cause = rounds.SourceFailed(s, from.Failure != ""); stop.Cause == 0 {
+			stop.Cause, stop.Detail = rounds.Unreadable(s, round, result, results)
 		}
 		if stop.Cause != 0 {
 			return nil, &stop
