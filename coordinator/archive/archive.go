@@ -172,7 +172,7 @@ func (a *Archive) ReadOutput(ctx context.Context, stage task.StageID, i uint64, 
 
 // packOf is the pack that a task is in, and where; zero if it has none yet, or none at all.
 func (a *Archive) packOf(stage task.StageID, i uint64) (pack task.Digest, place uint64) {
-	a.node.View(func(s *state.State) { pack, place = s.PackOf(stage, i) })
+	a.node.View(func(s *state.State) { pack, place = s.Work.PackOf(stage, i) })
 	return pack, place
 }
 

@@ -295,7 +295,7 @@ func (w *walker) liveChunk(ctx context.Context, id task.StageID, chunk uint64, w
 	for i := chunk * state.ChunkTasks; i < end; i++ {
 		spent := onlyReleased && !w.state.TaskReleased(id, i)
 		w.state.Attempts(id, i, func(attempt task.AttemptID, a *state.Attempt) {
-			if trail := w.state.TrailOf(attempt); !trail.IsZero() && !seen[trail] {
+			if trail := w.state.Work.TrailOf(attempt); !trail.IsZero() && !seen[trail] {
 				seen[trail] = true
 				trails = append(trails, Needed{Area: Outputs, Digest: trail, Size: UnknownSize, For: what + "a result's checkpoint hashes", Stage: id, Index: i, Spent: spent})
 			}

@@ -127,10 +127,10 @@ func (c *walk) gatherReports(ctx context.Context, l *live) error {
 		var reports []report
 		c.node.View(func(s *state.State) {
 			slots = s.AttemptSlots()
-			s.ReportedOutputs(from, from+slotsAtOnce, func(slot uint64, list task.Digest) {
+			s.Work.ReportedOutputs(from, from+slotsAtOnce, func(slot uint64, list task.Digest) {
 				reports = append(reports, report{slot, list})
 			})
-			s.ReportedTrails(from, from+slotsAtOnce, l.outputs.add)
+			s.Work.ReportedTrails(from, from+slotsAtOnce, l.outputs.add)
 		})
 		read := map[task.Digest]bool{}
 		for _, r := range reports {
@@ -152,7 +152,7 @@ func (c *walk) gatherReports(ctx context.Context, l *live) error {
 
 func (c *walk) stillReported(slot uint64, list task.Digest) (still bool) {
 	c.node.View(func(s *state.State) {
-		s.ReportedOutputs(slot, slot+1, func(_ uint64, now task.Digest) { still = now == list })
+		s.Work.ReportedOutputs(slot, slot+1, func(_ uint64, now task.Digest) { still = now == list })
 	})
 	return still
 }

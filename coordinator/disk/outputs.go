@@ -199,7 +199,7 @@ func (o *Outputs) forget(ctx context.Context, node Node) error {
 func (o *Outputs) forgetSealed(ctx context.Context, node Node) error {
 	groups := o.small.Groups()
 	node.View(func(s *state.State) {
-		groups = slices.DeleteFunc(groups, func(g uint64) bool { return !s.OutputGroupGone(g) })
+		groups = slices.DeleteFunc(groups, func(g uint64) bool { return !s.Work.OutputGroupGone(g) })
 	})
 	for _, g := range groups {
 		if err := o.compacting(ctx, func() error { return o.small.DropGroup(ctx, g) }); err != nil {

@@ -238,7 +238,7 @@ func (d *Dispatcher) wanted(ctx context.Context, c *contact, now task.Millis, ou
 func (d *Dispatcher) dropped(s *state.State, host task.HostID, now task.Millis, kept, out []task.AttemptID) []task.AttemptID {
 	for _, id := range kept {
 		a, ok := s.Attempt(id)
-		if ok && a.Host == host && !s.TrailOf(id).IsZero() && !s.TaskReleased(a.Stage, uint64(a.Index)) {
+		if ok && a.Host == host && !s.Work.TrailOf(id).IsZero() && !s.TaskReleased(a.Stage, uint64(a.Index)) {
 			continue
 		}
 		if _, wished := d.wishes.find(now, func(x *wish) bool { return x.host == host && x.state.Attempt == id }); !wished {

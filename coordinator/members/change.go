@@ -433,6 +433,6 @@ func (m *Members) level(ctx context.Context, voters map[task.NodeID]bool) error 
 
 // outputsGone reports whether a group of outputs is in a pack by now.
 func (m *Members) outputsGone(group uint64) (gone bool) {
-	m.node.View(func(s *state.State) { gone = s.OutputGroupGone(group) })
+	m.node.View(func(s *state.State) { gone = s.Work.OutputGroupGone(group) })
 	return gone
 }

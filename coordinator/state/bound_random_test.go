@@ -114,7 +114,7 @@ func (c *fleet) step() {
 		c.must(&state.CancelJob{Request: c.request(publisher), Job: j.ID})
 	case p < 6:
 		c.now += task.Millis(c.rnd.IntN(6000))
-		c.apply(&state.Expire{Attempts: c.s.Expired(c.now, 5)})
+		c.apply(&state.Expire{Attempts: c.s.Work.Expired(c.now, 5)})
 		if c.now%5 == 0 {
 			c.overtakeSome()
 		}

@@ -95,7 +95,7 @@ func (s *Work) beginExam(stage task.StageID, program task.VersionID, exams []Exa
 	id := task.Sum(binary.BigEndian.AppendUint64(append([]byte("sheaf examination\n"), j.ID[:]...), uint64(s.jobs.Len())))
 	exam := Job{
 		ID: task.JobID(id[:len(task.JobID{})]), Account: j.Account, Project: j.Project, Map: program,
-		Spec: protocol.EncodeSpec(spec), Of: stage, Exams: slices.Clone(exams), Few: s.trust.few(),
+		Spec: protocol.EncodeSpec(spec), Of: stage, Exams: slices.Clone(exams), Few: s.registry.few(),
 	}
 	s.setExam(number, s.addJob(exam, spec, index))
 }
@@ -216,59 +216,6 @@ func (s *Trust) examinee(stage task.StageID, i uint64, account task.AccountID) b
 	}
 	e := j.Exams[i]
 	return s.registry.hosts.At(e.Host).Account == account || s.registry.hosts.At(e.Other).Account == account
-}
-
-const (
-	// enough accounts are those of two results that are compared, and two others.
-	enough = 4
-	// lookedAt is how many hosts are looked at to find them.
-	lookedAt = 4096
-)
-
-// few reports whether volunteers of too few accounts were there lately for somebody else to check each result.
-func (s *Trust) few() bool {
-	_, n := s.volunteers()
-	return n < enough
-}
-
-// volunteers are the first n accounts, up to enough, whose machines were there lately.
-func (s *Trust) volunteers() (accounts [enough]task.AccountID, n int) {
-	for _, h := range s.sampleOnline {
-		if slices.Contains(accounts[:n], h.Account) {
-			continue
-		}
-		accounts[n] = h.Account
-		n++
-		if n == enough {
-			break
-		}
-	}
-	return accounts, n
-}
-
-// sampleOnline yields up to lookedAt volunteers' hosts that called lately. Before version 3 they had to be among the
-// newest hosts, so enough dead newcomers hid all others.
-func (s *Trust) sampleOnline(yield func(task.HostID, *Host) bool) {
-	r := s.registry
-	there := func(h *Host) bool { return h.Referee == 0 && s.cluster.Now-h.Seen < away }
-	if s.cluster.Version < 3 {
-		for id := r.hosts.Len() - 1; id > 0 && id+lookedAt >= r.hosts.Len(); id-- {
-			if h := r.hosts.At(id); there(h) && !yield(id, h) {
-				return
-			}
-		}
-		return
-	}
-	n := 0
-	for id, h := range r.OnlineHosts() {
-		if !there(h) {
-			continue
-		}
-		n++
-		if n > lookedAt || !yield(id, h) {
-			return
-		}
-	}
 }
 
 // Examined calls fn for each job whose results are being examined, with the examination.

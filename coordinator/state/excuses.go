@@ -48,7 +48,7 @@ func (s *Work) weighFailure(host task.HostID, r Report, word Word) {
 }
 
 // failedLately reports whether a failure counts at a task whose deadline has not come yet.
-func (s *Work) failedLately(stage task.StageID, i uint64) bool {
+func (s *taskTable) failedLately(stage task.StageID, i uint64) bool {
 	for _, a := range s.attemptsAt(stage, i) {
 		if a.State == AttemptReturned && !a.Excused() && a.Deadline > s.cluster.Now {
 			return true

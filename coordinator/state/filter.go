@@ -133,7 +133,7 @@ func (s *Trust) filter(slot uint32) (judged bool) {
 	return false
 }
 
-func (s *Work) setVeteran(stage task.StageID, heard task.Millis) {
+func (s *jobTable) setVeteran(stage task.StageID, heard task.Millis) {
 	s.editSampling(stage).Veteran = heard
 }
 
@@ -235,7 +235,7 @@ func (s *Trust) Stalled(stage task.StageID) *Stall {
 		Memory:  s.work.limitsOf(stage).Memory,
 	}
 	seen := 0
-	for id, h := range s.sampleOnline {
+	for id, h := range s.registry.sampleOnline {
 		seen++
 		switch c := s.ConvictedAt(stage, id); {
 		case c != nil:
@@ -340,7 +340,7 @@ func (s *Work) makeDo(stage task.StageID, i uint64) {
 }
 
 // nextUndrawn returns the next tasks to be drawn at a raised rate, and counts them as drawn.
-func (s *Work) nextUndrawn(stage task.StageID) (from, to uint64) {
+func (s *jobTable) nextUndrawn(stage task.StageID) (from, to uint64) {
 	x := s.editSampling(stage)
 	to = x.Undrawn
 	x.Undrawn -= min(to, redrawnAtOnce)

@@ -121,9 +121,9 @@ func TestExpiredFindsAllThatIsOverdue(t *testing.T) {
 			}
 			for range 2 {
 				if c.rnd.IntN(2) == 0 {
-					c.s.Expired(c.now, 1+c.rnd.IntN(3))
+					c.s.Work.Expired(c.now, 1+c.rnd.IntN(3))
 				}
-				got := c.s.Expired(c.now, 10_000)
+				got := c.s.Work.Expired(c.now, 10_000)
 				slices.Sort(got)
 				slices.Sort(want)
 				if !slices.Equal(got, want) {

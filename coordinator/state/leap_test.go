@@ -32,7 +32,7 @@ func TestR5LeapKeepsSpansAndDates(t *testing.T) {
 	if r := w.apply(asked)[0]; !r.Repeated {
 		t.Errorf("R2: a request from before the outage is answered with %+v", r)
 	}
-	if early, due := w.s.Expired(w.now+5999, 9), w.s.Expired(w.now+6000, 9); len(early) != 0 || len(due) != 1 {
+	if early, due := w.s.Work.Expired(w.now+5999, 9), w.s.Work.Expired(w.now+6000, 9); len(early) != 0 || len(due) != 1 {
 		t.Errorf("of an attempt with 6 s left, %d expire before that, and %d then", len(early), len(due))
 	}
 	if h := w.s.Host(1); w.now-h.Seen != 4000 {

@@ -158,7 +158,7 @@ func TestStragglersDoNotPinTheirChunk(t *testing.T) {
 	}
 	for i := uint64(0); i < allTasks; i += 100 {
 		pinned := i >= chunkTasks || slices.ContainsFunc(stragglers, func(k uint64) bool { return k/256 == i/256 })
-		if got := s.s.OutputGroupGone(state.OutputGroup(s.stage, i)); got == pinned {
+		if got := s.s.Work.OutputGroupGone(state.OutputGroup(s.stage, i)); got == pinned {
 			t.Errorf("outputs near task %d have gone: %v", i, got)
 		}
 	}
@@ -166,7 +166,7 @@ func TestStragglersDoNotPinTheirChunk(t *testing.T) {
 
 	// They go on: an attempt is lost, another comes late, the others in time.
 	s.now += 20_000
-	s.apply(&state.Expire{Attempts: s.s.Expired(s.now, 1000)})
+	s.apply(&state.Expire{Attempts: s.s.Work.Expired(s.now, 1000)})
 	if i, ok := s.s.Work.Waiting(s.stage, 0, validation.Checks); !ok || i != 5 {
 		t.Errorf("task %d waits (%v), want 5", i, ok)
 	}

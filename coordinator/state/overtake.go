@@ -63,7 +63,7 @@ func (s *State) LossesAt(stage task.StageID, i uint64) (l Losses) {
 	return l
 }
 
-func (s *Work) endEarly(slot uint32) {
+func (s *taskTable) endEarly(slot uint32) {
 	a := s.attempts.Edit(slot)
 	a.Deadline, a.Failure = s.cluster.Now, overtaken
 }

@@ -58,7 +58,7 @@ func (s *jobTable) Pool(stage task.StageID) pinned.Set {
 // recordDifference counts a task at which classes differed. A confirmed difference sets all classes apart. Otherwise
 // only the dissenting classes leave the pool, so that a lone liar cannot split it and a lone honest host stops working
 // without pay.
-func (s *Work) recordDifference(stage task.StageID, i uint64, accepted, others pinned.Set, confirmed bool) {
+func (s *jobTable) recordDifference(stage task.StageID, i uint64, accepted, others pinned.Set, confirmed bool) {
 	d := &s.editJobOf(stage).Classes
 	if d.Confirmed == 0 && (confirmed || d.Unconfirmed == 0) {
 		d.Level, d.Task, d.Accepted, d.Others = s.stages.At(stage).Level, i, accepted, others

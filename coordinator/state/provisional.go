@@ -1,8 +1,6 @@
 package state
 
 import (
-	"slices"
-
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/sheaves"
 )
@@ -37,16 +35,9 @@ func (s *Work) couldCopy(stage task.StageID, i uint64, account task.AccountID) b
 // so it stays hidden where the publisher's machines may be the only ones left for that.
 func (s *Trust) disclose(stage task.StageID, i uint64) {
 	j := s.work.jobOf(stage)
-	if j.ShowsProvisional() && (s.dispensable(j.Account) || s.work.returnedBy(stage, i, j.Account)) {
+	if j.ShowsProvisional() && (s.registry.dispensable(j.Account) || s.work.returnedBy(stage, i, j.Account)) {
 		s.work.tasks[stage].audits.Edit(i).Disclosed = true
 	}
-}
-
-// dispensable reports whether results can be checked without an account: enough volunteers are there, or at least two,
-// and it is none of them.
-func (s *Trust) dispensable(account task.AccountID) bool {
-	accounts, n := s.volunteers()
-	return n == enough || n >= 2 && !slices.Contains(accounts[:n], account)
 }
 
 // returnedBy reports whether an account has returned a result of a task.

@@ -58,7 +58,7 @@ func (c *chaos) step() {
 		c.cancelSome()
 	case p < 10:
 		c.now += task.Millis(c.rnd.IntN(8000))
-		c.apply(&state.Expire{Attempts: c.s.Expired(c.now, 3)})
+		c.apply(&state.Expire{Attempts: c.s.Work.Expired(c.now, 3)})
 		c.overtakeSome()
 		if c.now%5 == 0 && state.Fit(&state.Leap{}, c.version) == nil {
 			c.apply(&state.Leap{To: c.now + c.now%7*8*3_600_000})

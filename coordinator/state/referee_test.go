@@ -100,7 +100,7 @@ func TestDisputesWithoutAReferee(t *testing.T) {
 		"it does not bring back what it has": {after: func(d *disputed) {
 			d.give(d.referee, d.stage, d.index)
 			d.now += 2 * hour
-			d.apply(&state.Expire{Attempts: d.s.Expired(d.now, 99)})
+			d.apply(&state.Expire{Attempts: d.s.Work.Expired(d.now, 99)})
 		}},
 		"it gives the task back each time": {after: func(d *disputed) {
 			for range task.MaxAttempts {

@@ -86,8 +86,8 @@ func InputDigests(spec *task.JobSpec, fn func(task.Digest)) {
 func (s *State) AttemptSlots() uint64 { return uint64(s.Work.attempts.Len()) }
 
 // ReportedOutputs calls fn with the list of outputs of each result that has a record, in the slots from ≤ slot < to.
-func (s *State) ReportedOutputs(from, to uint64, fn func(slot uint64, list task.Digest)) {
-	for slot, a := range s.Work.attempts.From(uint32(max(from, 1))) {
+func (s *taskTable) ReportedOutputs(from, to uint64, fn func(slot uint64, list task.Digest)) {
+	for slot, a := range s.attempts.From(uint32(max(from, 1))) {
 		if uint64(slot) >= to {
 			return
 		}
@@ -98,8 +98,8 @@ func (s *State) ReportedOutputs(from, to uint64, fn func(slot uint64, list task.
 }
 
 // ReportedTrails calls fn with each trail of those results.
-func (s *State) ReportedTrails(from, to uint64, fn func(task.Digest)) {
-	for slot, trail := range s.Work.trails.From(uint32(from)) {
+func (s *taskTable) ReportedTrails(from, to uint64, fn func(task.Digest)) {
+	for slot, trail := range s.trails.From(uint32(from)) {
 		if uint64(slot) >= to {
 			return
 		}
@@ -181,15 +181,15 @@ func (s *taskTable) eachPart(stage task.StageID, c uint64, fn func(Part)) {
 
 // PackOf is the pack that holds what a task left behind, and the place of its part there; none if it is not sealed, or
 // none was made. Until a reused result is sealed, it is where its origin has it.
-func (s *State) PackOf(stage task.StageID, i uint64) (pack task.Digest, place uint64) {
-	if r := s.Work.Reused(stage, i); r != nil {
+func (s *taskTable) PackOf(stage task.StageID, i uint64) (pack task.Digest, place uint64) {
+	if r := s.Reused(stage, i); r != nil {
 		stage, i = r.Origin, r.Task
 	}
-	if i >= s.Work.tasks[stage].tasks.Len() {
+	if i >= s.tasks[stage].tasks.Len() {
 		return pack, 0
 	}
-	o := s.Work.overflowed(stage, i/ChunkTasks)
-	s.Work.eachPart(stage, i/ChunkTasks, func(p Part) {
+	o := s.overflowed(stage, i/ChunkTasks)
+	s.eachPart(stage, i/ChunkTasks, func(p Part) {
 		if o == nil || o.isLate(i) == p.Late {
 			pack = p.Pack
 		}

@@ -53,7 +53,7 @@ func TestRetiredHostKeepsItsCreditAndComesBack(t *testing.T) {
 	expect("at first", 2, 2)
 	w.now += state.OnlineFor + 60_000
 	expect("while the log stands still", 2, 0)
-	w.apply(&state.Expire{Attempts: w.s.Expired(w.now, 9)})
+	w.apply(&state.Expire{Attempts: w.s.Work.Expired(w.now, 9)})
 	w.report(stays, result(w.give(stays, 2, 0)[0], 1))
 	w.lead()
 	w.pass(state.RetiredAfter - charter.Day)
@@ -75,7 +75,7 @@ func TestLateResultOfARetiredHostCounts(t *testing.T) {
 	w.submit(spec(1, 1))
 	inHand := w.give(host, 1, 0)[0]
 	w.pass(state.RetiredAfter + charter.Day)
-	w.apply(&state.Expire{Attempts: w.s.Expired(w.now, 9)})
+	w.apply(&state.Expire{Attempts: w.s.Work.Expired(w.now, 9)})
 	if !w.retired(host) {
 		t.Fatal("the host is not retired")
 	}

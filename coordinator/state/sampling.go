@@ -149,7 +149,7 @@ func (c *Attend) apply(s *State) Answer {
 	return Answer{}
 }
 
-func (s *Work) attend(job task.JobNumber, until task.Millis) {
+func (s *jobTable) attend(job task.JobNumber, until task.Millis) {
 	s.jobs.Edit(job).Refereeing.Until = until
 }
 

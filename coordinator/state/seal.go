@@ -324,21 +324,21 @@ func OutputGroups(stage task.StageID, chunk uint64) (groups []uint64) {
 }
 
 // OutputGroupGone reports whether the outputs of a group are in packs, or needed by nobody.
-func (s *State) OutputGroupGone(group uint64) bool {
+func (s *taskTable) OutputGroupGone(group uint64) bool {
 	stage, i := task.StageID(group>>32), group&math.MaxUint32*pages.Size
-	if !s.Work.stages.Names(stage) {
+	if !s.stages.Names(stage) {
 		return false
 	}
-	tasks := &s.Work.tasks[stage].tasks
+	tasks := &s.tasks[stage].tasks
 	return i < tasks.Len() && !tasks.Has(i)
 }
 
 // TrailOf is the digest of an attempt's trail (task.Trail.Encode); zero where the attempt brought none, or is not known
 // any more. It is as binding as the result that it came with.
-func (s *State) TrailOf(id task.AttemptID) task.Digest {
-	slot, a := s.Work.attempts.find(id)
+func (s *taskTable) TrailOf(id task.AttemptID) task.Digest {
+	slot, a := s.attempts.find(id)
 	if a == nil {
 		return task.Digest{}
 	}
-	return s.Work.trails.Of(slot)
+	return s.trails.Of(slot)
 }

@@ -191,7 +191,7 @@ func TestDeadlineSendsTheTaskElsewhere(t *testing.T) {
 		t.Fatal("an attempt expired before its deadline")
 	}
 	w.now += 10_000
-	if got := w.s.Expired(w.now, 10); len(got) != 2 {
+	if got := w.s.Work.Expired(w.now, 10); len(got) != 2 {
 		t.Fatalf("%d attempts are due, want 2", len(got))
 	}
 	w.apply(&state.Expire{Attempts: append(x, y...)})

@@ -48,7 +48,7 @@ func (c *StopWaiting) apply(s *State) (_ Answer) {
 // fewerLeft reports whether a stage is an examination that was begun when more volunteers were there.
 func (s *Trust) fewerLeft(stage task.StageID) bool {
 	j := s.work.jobOf(stage)
-	return j.Of != 0 && !j.Few && s.few()
+	return j.Of != 0 && !j.Few && s.registry.few()
 }
 
 // awaitsChecks reports whether a stage with a bound only lacks further results, which nobody is computing.
@@ -129,7 +129,7 @@ func (s *Trust) Tied(stage task.StageID) bool {
 // hosts count as one, however many allocations it starts.
 func (s *Trust) there(stage task.StageID) (hosts []task.HostID, few bool) {
 	sites, others := map[task.AccountID]bool{}, 0
-	for id, h := range s.sampleOnline {
+	for id, h := range s.registry.sampleOnline {
 		if s.StandingAt(stage, id) != validation.Checks {
 			continue
 		}

@@ -32,15 +32,15 @@ func TestTrailStaysWithItsResult(t *testing.T) {
 	if acks := w.report(a, with, again, failed); acks[0] != protocol.AckAccepted || acks[1] != protocol.AckDuplicate {
 		t.Fatalf("acknowledged %v", acks)
 	}
-	if got := w.s.TrailOf(of[999]); got != trail {
+	if got := w.s.Work.TrailOf(of[999]); got != trail {
 		t.Errorf("the trail is %s, want %s", got.Short(), trail.Short())
 	}
 	for _, id := range []task.AttemptID{of[998], of[0], others[999], 12345} {
-		if got := w.s.TrailOf(id); !got.IsZero() {
+		if got := w.s.Work.TrailOf(id); !got.IsZero() {
 			t.Errorf("attempt %d has the trail %s, and brought none", id, got.Short())
 		}
 	}
-	if got := w.copied().TrailOf(of[999]); got != trail {
+	if got := w.copied().Work.TrailOf(of[999]); got != trail {
 		t.Errorf("a restored replica has the trail %s, want %s", got.Short(), trail.Short())
 	}
 	w.report(a, result(w.give(w.host(21), 1, 998)[0], 1)) // of another host: nothing
@@ -67,7 +67,7 @@ func TestTrailStaysWithItsResult(t *testing.T) {
 		t.Error(err)
 	}
 	w.apply(w.sealing(1, 0))
-	if !w.s.TrailOf(of[999]).IsZero() {
+	if !w.s.Work.TrailOf(of[999]).IsZero() {
 		t.Error("the trail of a sealed attempt is still there")
 	}
 	w.copied()

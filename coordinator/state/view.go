@@ -290,11 +290,7 @@ func (s *taskTable) tasksIn(stage task.StageID, chunks uint64, among func(*Chunk
 
 // Expired collects up to limit open attempts whose deadline is not after now. It corrects the index's estimates as it
 // goes, so only one goroutine may call it, and never at the same time as Apply.
-func (s *State) Expired(now task.Millis, limit int) []task.AttemptID {
-	return s.Work.expired(now, limit)
-}
-
-func (s *taskTable) expired(now task.Millis, limit int) []task.AttemptID {
+func (s *taskTable) Expired(now task.Millis, limit int) []task.AttemptID {
 	var expired []task.AttemptID
 	var scanned []deadline
 	h := &s.deadlines

@@ -26,7 +26,7 @@ func verdicts(st *state.State, _ task.Millis) []state.Command {
 // need it to open sessions, and a new leader to go on from it.
 func expired(st *state.State, now task.Millis) []state.Command {
 	const silence = task.Millis(10 * time.Minute / time.Millisecond)
-	overdue := st.Expired(now, maxPerCommand)
+	overdue := st.Work.Expired(now, maxPerCommand)
 	if len(overdue) == 0 && now-st.Cluster().Now < silence {
 		return nil
 	}

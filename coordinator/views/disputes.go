@@ -55,7 +55,7 @@ func (s *Reader) Task(ctx context.Context, l Level, index uint64) (*protocol.Tas
 func attemptsAt(v *state.State, stage task.StageID, i uint64) (out []protocol.TrailAttempt) {
 	v.Attempts(stage, i, func(id task.AttemptID, a *state.Attempt) {
 		h := v.Host(a.Host)
-		out = append(out, protocol.TrailAttempt{Trail: v.TrailOf(id), AttemptView: protocol.AttemptView{
+		out = append(out, protocol.TrailAttempt{Trail: v.Work.TrailOf(id), AttemptView: protocol.AttemptView{
 			Index: i, Attempt: id, Host: h.Key, HostName: h.Name, State: attemptStates[a.State],
 			Exit: a.Exit, Output: a.Output, Work: a.Work, Credit: a.Credit(),
 		}})
@@ -134,7 +134,7 @@ func (s *Reader) CheckState(ctx context.Context, want protocol.State) error {
 	var digest task.Digest
 	s.Node.View(func(v *state.State) {
 		if a, ok := v.Attempt(want.Attempt); ok {
-			stage, index, digest = a.Stage, uint64(a.Index), v.TrailOf(want.Attempt)
+			stage, index, digest = a.Stage, uint64(a.Index), v.Work.TrailOf(want.Attempt)
 		}
 	})
 	if stage == 0 {

@@ -137,7 +137,7 @@ func TestStuckHostPinsNoChunk(t *testing.T) {
 			t.Errorf("the level is %+v, want the others released, no root, and no level above", l)
 		}
 		c.Leader().State(func(s *state.State) {
-			if !s.OutputGroupGone(state.OutputGroup(1, 4000)) || s.OutputGroupGone(state.OutputGroup(1, 3)) {
+			if !s.Work.OutputGroupGone(state.OutputGroup(1, 4000)) || s.Work.OutputGroupGone(state.OutputGroup(1, 3)) {
 				t.Error("the outputs of the others have not gone, or those of the stragglers have")
 			}
 		})
