@@ -31,10 +31,6 @@ func (s *Boinc) mayAllow(allow []task.ProjectID, asked task.ProjectID) bool {
 	return before <= asked && asked <= s.LastProject() && len(allow) <= MaxBoincAllowed
 }
 
-func badConsent() Answer {
-	return refuse(badBoincConsent, MaxBoincAllowed)
-}
-
 // CreateBoincAccount makes an account for BOINC's clients.
 type CreateBoincAccount struct {
 	Key          task.Key     `msgpack:"k"` // of Authenticator.AccountKey
@@ -56,7 +52,7 @@ func (s *Boinc) create(c *CreateBoincAccount) Answer {
 		return refuse(keyInUse, c.Key)
 	}
 	if !s.mayAllow(c.Consent.Allow, c.Consent.Asked) {
-		return badConsent()
+		return refuse(badBoincConsent, MaxBoincAllowed)
 	}
 	id := s.registry.account(c.Key, c.Name)
 	place := pages.Append(&s.accounts, BoincAccount{
@@ -92,7 +88,7 @@ func (s *Boinc) change(c *ChangeBoincAccount) Answer {
 		return refuse(noBoincAccount)
 	}
 	if c.Consent != nil && !s.mayAllow(c.Consent.Allow, c.Consent.Asked) {
-		return badConsent()
+		return refuse(badBoincConsent, MaxBoincAllowed)
 	}
 	if why := c.appear(s.registry, was.Account); why != nil {
 		return refusal(why)
