@@ -34,11 +34,11 @@ type Command struct {
 type batchFlags struct {
 	Batch           bool           `help:"Run in an allocation of Slurm or Kubernetes: use all its cores and memory, work in a temporary directory (under --data, if given), and retire the host at the end."`
 	Until           *string        `help:"When to exit: a duration (90m), a time of day (17:30) or a timestamp. Default: when the Slurm job ends." placeholder:"TIME"`
-	IdleExit        *time.Duration `help:"Exit after this long without work, or 0 for never. Default: 20m." placeholder:"TIME"`
-	SharedCache     string         `help:"Directory in which your nodes share downloads, or off. Default: sheaf/batch in your cache directory." placeholder:"DIR"`
-	SharedCacheSize *cli.Size      `help:"Size limit of the shared cache. Default: 10GiB." placeholder:"SIZE"`
-	Set             []string       `help:"Set cache (the URL of a mirror), region, disk_mib or cpu_percent, as sheaf client set does." sep:"none" placeholder:"NAME=VALUE"`
-	Rules           string         `help:"Take the allowed projects and further clusters from an ordinary client's rules.yaml." type:"path" placeholder:"FILE"`
+	IdleExit        *time.Duration `help:"Exit after this long without work, or 0 for never. Default: 20m." placeholder:"TIME" rare:""`
+	SharedCache     string         `help:"Directory in which your nodes share downloads, or off. Default: sheaf/batch in your cache directory." placeholder:"DIR" rare:""`
+	SharedCacheSize *cli.Size      `help:"Size limit of the shared cache. Default: 10GiB." placeholder:"SIZE" rare:""`
+	Set             []string       `help:"Set cache (the URL of a mirror), region, disk_mib or cpu_percent, as sheaf client set does." sep:"none" placeholder:"NAME=VALUE" rare:""`
+	Rules           string         `help:"Take the allowed projects and further clusters from an ordinary client's rules.yaml." type:"path" placeholder:"FILE" rare:""`
 }
 
 // batchSettings are the settings that apply in an allocation and have no flag of their own.

@@ -27,22 +27,22 @@ import (
 // RunCommand is "sheaf client run". The commands that start a client in the background take the same flags.
 type RunCommand struct {
 	Join        []string  `help:"URL of any coordinator of the cluster. Needed only the first time." placeholder:"URL"`
-	Setup       bool      `help:"If the client has no cluster yet, wait until you choose one on its web page."`
-	Allow       []string  `help:"Projects that may run here, separated by commas, or all. In batch mode, PROJECT@ADDRESS names a partner's project." placeholder:"PROJECT"`
-	AllowNative []string  `help:"Projects that may also run native programs here, separated by commas. Native programs cannot see your files or use the network, but are isolated only by the kernel. Linux only." placeholder:"PROJECT"`
-	Partners    bool      `help:"Also compute for the cluster's partners, as with: sheaf client partners on."`
-	RefereeFor  string    `help:"Instead of volunteering, act as a referee for your own project: settle disputes, and certify each job with a sample. With all, do that for the whole cluster, which takes a key that an admin has named a referee." placeholder:"PROJECT"`
+	Setup       bool      `help:"If the client has no cluster yet, wait until you choose one on its web page." rare:""`
+	Allow       []string  `help:"Projects that may run here, separated by commas, or all. In batch mode, PROJECT@ADDRESS names a partner's project." placeholder:"PROJECT" group:"What may run here:"`
+	AllowNative []string  `help:"Projects that may also run native programs here, separated by commas. Native programs cannot see your files or use the network, but are isolated only by the kernel. Linux only." placeholder:"PROJECT" group:"What may run here:"`
+	Partners    bool      `help:"Also compute for the cluster's partners, as with: sheaf client partners on." group:"What may run here:"`
+	RefereeFor  string    `help:"Instead of volunteering, act as a referee for your own project: settle disputes, and certify each job with a sample. With all, do that for the whole cluster, which takes a key that an admin has named a referee." placeholder:"PROJECT" group:"What may run here:" rare:""`
 	Account     string    `help:"File with your account's key, created if necessary. Use the same one on all your machines. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
 	Data        string    `help:"Directory for the client's data. Default: ${dataHome}/client, or a separate directory with --referee-for." type:"path" placeholder:"DIR"`
-	Cores       int       `help:"How many tasks run at once. Initially half the number of CPUs." default:"0" placeholder:"N"`
-	Memory      *cli.Size `help:"How much memory a task may use, in MiB or with a unit, such as 2GiB. Initially 1 GiB." placeholder:"SIZE"`
-	GPU         bool      `name:"gpu" help:"Let tasks multiply matrices on the GPU, as with: sheaf client set gpu=yes. Linux only."`
+	Cores       int       `help:"How many tasks run at once. Initially half the number of CPUs." default:"0" placeholder:"N" group:"Resources:"`
+	Memory      *cli.Size `help:"How much memory a task may use, in MiB or with a unit, such as 2GiB. Initially 1 GiB." placeholder:"SIZE" group:"Resources:"`
+	GPU         bool      `name:"gpu" help:"Let tasks multiply matrices on the GPU, as with: sheaf client set gpu=yes. Linux only." group:"Resources:"`
 	Name        string    `help:"Public name of this machine, and of the account if it is new. Default: a generated name." placeholder:"NAME"`
-	Trail       string    `help:"Write each accepted report to this file, as a line of JSON." type:"path" placeholder:"FILE"`
-	Page        string    `help:"Loopback address for the client's web page, or off. If the port is in use, another one is chosen." default:"127.0.0.1:7780" placeholder:"HOST:PORT"`
-	Verbose     bool      `help:"Log everything that the client does." short:"v"`
+	Trail       string    `help:"Write each accepted report to this file, as a line of JSON." type:"path" placeholder:"FILE" group:"Debugging:" rare:""`
+	Page        string    `help:"Loopback address for the client's web page, or off. If the port is in use, another one is chosen." default:"127.0.0.1:7780" placeholder:"HOST:PORT" rare:""`
+	Verbose     bool      `help:"Log everything that the client does." short:"v" group:"Debugging:" rare:""`
 	cli.PlainFlag
-	machineFlags
+	machineFlags `group:"Debugging:"`
 
 	Lie     int    `hidden:"" help:"Return wrong results for this percentage of tasks; for demonstrations on one machine."`
 	LieSeed uint64 `hidden:"" default:"1" help:"Seed that selects the tasks and the wrong results; clients with the same seed agree."`

@@ -16,8 +16,8 @@ import (
 
 // machineFlags replace the real machine with a simulation.
 type machineFlags struct {
-	Machine string        `help:"For tests: simulate the machine that this file describes, as in examples/machines." type:"path" placeholder:"FILE"`
-	Day     time.Duration `help:"With --machine: how long a simulated day takes, such as 10m. It starts on Monday at 8:00." placeholder:"TIME"`
+	Machine string        `help:"For tests: simulate the machine that this file describes, as in examples/machines." type:"path" placeholder:"FILE" rare:""`
+	Day     time.Duration `help:"With --machine: how long a simulated day takes, such as 10m. It starts on Monday at 8:00." placeholder:"TIME" rare:""`
 }
 
 // Sensors measure the conditions that the owner's rules depend on, on a real or a simulated machine.

@@ -29,7 +29,7 @@ func compile(a *app, name string, language toolchain.Language, args []string) er
 	if len(args) == 0 {
 		return terminal.Usagef("specify the files to compile; see: sheaf %s --help", name)
 	}
-	if slices.Equal(args, []string{"--help"}) || slices.Equal(args, []string{"-h"}) { // the parser passes even these flags through
+	if len(args) == 1 && slices.Contains([]string{"--help", "--help-all", "-h"}, args[0]) { // the parser passes even these flags through
 		return cli.ShowHelp(name)
 	}
 	places, err := toolchain.DefaultPlaces()

@@ -31,21 +31,21 @@ type taskRunCommand struct {
 	Stdin   string         `help:"File that the program reads as standard input. The file also appears in /in." placeholder:"FILE"`
 	Out     string         `help:"New or empty directory for the files that the program writes to /out." placeholder:"DIR"`
 	Seed    uint64         `help:"Seed for random numbers." default:"0"`
-	Work    *workFlag      `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of CPU time. Default: 1T; 20T for a script." placeholder:"N"`
-	Memory  cli.Size       `help:"Limit on the program's memory, in MiB or with a unit, such as 64MiB. Default: 1024." default:"1024" placeholder:"SIZE"`
-	Output  cli.Size       `help:"Limit on the program's outputs, in MiB or with a unit, such as 10kB. Default: 64." default:"64" placeholder:"SIZE"`
-	Wall    time.Duration  `help:"Limit on wall-clock time." default:"1h"`
-	Engine  sandbox.Engine `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME"`
-	GPU     bool           `name:"gpu" help:"Compute matrix products on the GPU, even if that is slower. The result is the same. Linux only."`
+	Work    *workFlag      `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of CPU time. Default: 1T; 20T for a script." placeholder:"N" group:"Limits:"`
+	Memory  cli.Size       `help:"Limit on the program's memory, in MiB or with a unit, such as 64MiB. Default: 1024." default:"1024" placeholder:"SIZE" group:"Limits:"`
+	Output  cli.Size       `help:"Limit on the program's outputs, in MiB or with a unit, such as 10kB. Default: 64." default:"64" placeholder:"SIZE" group:"Limits:" rare:""`
+	Wall    time.Duration  `help:"Limit on wall-clock time." default:"1h" group:"Limits:"`
+	Engine  sandbox.Engine `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME" rare:""`
+	GPU     bool           `name:"gpu" help:"Compute matrix products on the GPU, even if that is slower. The result is the same. Linux only." rare:""`
 
 	cli.SetupFlags
 	programFlags
 
-	ImageVersion int `help:"For a container image: 1, or 2, which adds a fully writable working directory and file locks. Default: 1, unless the image or the inputs need 2." placeholder:"N"`
+	ImageVersion int `help:"For a container image: 1, or 2, which adds a fully writable working directory and file locks. Default: 1, unless the image or the inputs need 2." placeholder:"N" rare:""`
 
-	Checkpoint      string        `help:"Checkpoint file, if the program supports checkpoints. If the run is interrupted or reaches a limit, the same command resumes from it, even with higher limits." placeholder:"FILE"`
-	CheckpointEvery time.Duration `help:"How often to write the checkpoint." default:"1m"`
-	State           string        `help:"Start from this checkpoint file, downloaded by sheaf operator task." placeholder:"FILE"`
+	Checkpoint      string        `help:"Checkpoint file, if the program supports checkpoints. If the run is interrupted or reaches a limit, the same command resumes from it, even with higher limits." placeholder:"FILE" group:"Checkpoints:" rare:""`
+	CheckpointEvery time.Duration `help:"How often to write the checkpoint." default:"1m" group:"Checkpoints:" rare:""`
+	State           string        `help:"Start from this checkpoint file, downloaded by sheaf operator task." placeholder:"FILE" group:"Checkpoints:" rare:""`
 }
 
 // workFlag is a number of instructions, written as in a job file: 1000000, 20M, 1G.

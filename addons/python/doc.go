@@ -4,8 +4,8 @@
 //
 // # What it needs from the core
 //
-// Package publisher consults the subpackages while it plans a job, and publisher/cpython finds runtimes and packs
-// scripts. The commands try a runtime with publisher/local, and upload it like any other program.
+// The planner calls package scripts through the interfaces in publisher/software, and publisher/cpython finds runtimes
+// and packs modules. The commands try a runtime with publisher/local, and upload it like any other program.
 //
 // # How it is tested
 //

@@ -17,12 +17,12 @@ const (
 
 // Flags say which bucket a cluster keeps its blobs in.
 type Flags struct {
-	Endpoint string `help:"Keep programs, inputs and large outputs on this S3 server instead of the coordinators' disks. All coordinators must use it from the start. Credentials come from SHEAF_S3_ACCESS_KEY and SHEAF_S3_SECRET_KEY, or from --s3-keys." placeholder:"URL"`
-	Bucket   string `help:"The bucket, which must exist." placeholder:"NAME"`
-	Region   string `help:"The bucket's region. Default: us-east-1." placeholder:"NAME"`
-	Prefix   string `help:"Prefix for the names of all objects." placeholder:"NAME"`
-	Hidden   bool   `help:"Proxy all S3 traffic through the coordinators, if clients cannot reach the S3 server. By default, clients connect to S3 directly."`
-	Keys     string `help:"File with two lines: the access key and the secret key." type:"path" placeholder:"FILE"`
+	Endpoint string `help:"Keep programs, inputs and large outputs on this S3 server instead of the coordinators' disks. All coordinators must use it from the start. Credentials come from SHEAF_S3_ACCESS_KEY and SHEAF_S3_SECRET_KEY, or from --s3-keys." placeholder:"URL" rare:""`
+	Bucket   string `help:"The bucket, which must exist." placeholder:"NAME" rare:""`
+	Region   string `help:"The bucket's region. Default: us-east-1." placeholder:"NAME" rare:""`
+	Prefix   string `help:"Prefix for the names of all objects." placeholder:"NAME" rare:""`
+	Hidden   bool   `help:"Proxy all S3 traffic through the coordinators, if clients cannot reach the S3 server. By default, clients connect to S3 directly." rare:""`
+	Keys     string `help:"File with two lines: the access key and the secret key." type:"path" placeholder:"FILE" rare:""`
 }
 
 // Resolve returns the bucket that the flags name, or nil if they name none.

@@ -9,7 +9,7 @@ import (
 
 // Flags are the flags of sheaf coordinator that configure the site.
 type Flags struct {
-	Release string `help:"Release directory whose programs and packages are offered on the /give page, or off to offer nothing. Default: offer this program." placeholder:"DIR"`
+	Release string `help:"Release directory whose programs and packages are offered on the /give page, or off to offer nothing. Default: offer this program." placeholder:"DIR" rare:""`
 }
 
 // Downloads returns the programs that the node offers to new volunteers, or nil.

@@ -18,7 +18,7 @@ import (
 type RetryCommand struct {
 	Job  string `arg:"" help:"The job's ID or name."`
 	File string `arg:"" optional:"" help:"A new build of the program, or the updated job file."`
-	Lost bool   `help:"Retry only the calls whose packed task ended early."`
+	Lost bool   `help:"Retry only the calls whose packed task ended early." rare:""`
 	cli.ScriptFlags
 	continueFlags
 }

@@ -16,7 +16,8 @@ import (
 )
 
 // firstHelp is printed when no command is given. It fits on one screen.
-const firstHelp = `Sheaf: volunteers' computers work for science, and every result is checked.
+const firstHelp = `Sheaf: volunteers' computers work for science. They compare their results,
+and a random sample can certify a job.
 
 For volunteers
   sheaf client             let this computer work for others

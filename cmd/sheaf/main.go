@@ -43,7 +43,8 @@ import (
 
 // commands is the command line.
 type commands struct {
-	JSON bool `help:"Print machine-readable JSON." name:"json"`
+	HelpAll helpAllFlag `help:"Show help, including rarely used flags."`
+	JSON    bool        `help:"Print machine-readable JSON." name:"json"`
 
 	Coordinator operator.CoordinatorCommand `cmd:"" help:"Run a node of a cluster."`
 	Client      clientCommand               `cmd:"" help:"Let this machine compute for science."`
@@ -74,7 +75,7 @@ type commands struct {
 // clientCommand is "sheaf client", with batch mode.
 type clientCommand = desktop.Command[batch.Command]
 
-const description = `Volunteers' computers work for science, and every result is checked.
+const description = `Volunteers' computers work for science. They compare their results, and a random sample can certify a job.
 
 Exit codes: 0 success; 1 failure; 2 usage error; 3 a check found a problem; 4 cluster unreachable or without a leader; 5 some of the job's tasks exited with an error; 130 interrupted.`
 
@@ -138,7 +139,7 @@ func newParser(grammar any, stdout, stderr io.Writer, exit func(code int), overr
 	}
 	parser, err := kong.New(grammar, append([]kong.Option{
 		kong.Name("sheaf"), kong.Description(description), kong.Writers(stdout, stderr),
-		kong.Exit(exit), kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
+		kong.Exit(exit), kong.Help(printHelp), kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 		kong.BindTo(clientLab{}, (*desktop.Lab)(nil)),
 		kong.NamedMapper("bytes", kong.MapperFunc(readBytes)), kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(readTime)),
 		kong.TypeMapper(reflect.TypeFor[task.Key](), kong.MapperFunc(readKey)),

@@ -25,13 +25,13 @@ type benchClusterCommand struct {
 	Batch      int     `help:"Number of tasks that a host requests and reports per exchange." default:"32"`
 	Seconds    int     `help:"How long to measure." default:"20"`
 	Projects   int     `help:"Number of projects, each with one job. Hosts work on all of them." default:"1"`
-	Regions    int     `help:"Number of countries to spread the hosts evenly across; 0: hosts report no country." default:"0"`
+	Regions    int     `help:"Number of countries to spread the hosts evenly across; 0: hosts report no country." default:"0" group:"Special measurements:" rare:""`
 	Load       float64 `help:"Load as a fraction of the cluster's capacity. Below 1, a calibration run of the same length finds the capacity, and latency is then measured at a steady rate." default:"1.0"`
 	OutputSize int64   `help:"Size of each task's output, such as 100kB. Outputs over 64KiB are uploaded." default:"64" placeholder:"SIZE" type:"bytes"`
-	UploadTo   string  `help:"Where hosts upload: to any coordinator, or only to the leader." enum:"any,leader" default:"any"`
-	Freeze     bool    `help:"Make one follower's disk hang while measuring, then check that the follower catches up. Needs root."`
-	Program    string  `help:"Run the coordinators with the given sheaf binary, to compare builds. Default: the running binary." type:"existingfile" placeholder:"FILE"`
-	CPUProfile string  `help:"Directory for CPU profiles of the load generator and, if perf is installed, of each coordinator." name:"cpuprofile" type:"path" placeholder:"DIR"`
+	UploadTo   string  `help:"Where hosts upload: to any coordinator, or only to the leader." enum:"any,leader" default:"any" group:"Special measurements:" rare:""`
+	Freeze     bool    `help:"Make one follower's disk hang while measuring, then check that the follower catches up. Needs root." group:"Special measurements:" rare:""`
+	Program    string  `help:"Run the coordinators with the given sheaf binary, to compare builds. Default: the running binary." type:"existingfile" placeholder:"FILE" group:"Special measurements:" rare:""`
+	CPUProfile string  `help:"Directory for CPU profiles of the load generator and, if perf is installed, of each coordinator." name:"cpuprofile" type:"path" placeholder:"DIR" group:"Special measurements:" rare:""`
 }
 
 // Help is printed below the flags.

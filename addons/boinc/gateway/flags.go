@@ -12,8 +12,8 @@ import (
 
 // Flags are the flags of sheaf coordinator that configure the gateway.
 type Flags struct {
-	BOINC  bool   `help:"Serve BOINC clients from a signed directory on this machine. Not needed once you have run: sheaf operator boinc enable." name:"boinc"`
-	Signed string `help:"With --boinc: the directory created by sheaf operator boinc sign, if not the default." name:"boinc-application" default:"${dataHome}/boinc" type:"path" placeholder:"DIR"`
+	BOINC  bool   `help:"Serve BOINC clients from a signed directory on this machine. Not needed once you have run: sheaf operator boinc enable." name:"boinc" rare:""`
+	Signed string `help:"With --boinc: the directory created by sheaf operator boinc sign, if not the default." name:"boinc-application" default:"${dataHome}/boinc" type:"path" placeholder:"DIR" rare:""`
 }
 
 // Config returns the configuration for serving BOINC clients from a local directory, or nil.

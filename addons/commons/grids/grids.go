@@ -22,7 +22,7 @@ import (
 
 // Flags are the flags of sheaf coordinator that name sources of carbon data.
 type Flags struct {
-	Power []string `help:"Source of carbon intensity data for a region, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for low-carbon hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none"`
+	Power []string `help:"Source of carbon intensity data for a region, such as GB=gb or DE=electricitymaps. Jobs with slack then wait for low-carbon hours. Can be repeated. docs/run/operating.md lists the sources." placeholder:"REGION=SOURCE" sep:"none" rare:""`
 }
 
 // Sources returns the sources that the flags name.

@@ -16,8 +16,8 @@ import (
 
 // ScriptFlags take the place of a job file's packages and runtime, for a script without a job file.
 type ScriptFlags struct {
-	Package []string `help:"For a script: the name or path of a pure-Python package. Can be repeated." sep:"none" placeholder:"NAME"`
-	Runtime string   `help:"For a script: your own build of python.wasm." placeholder:"FILE"`
+	Package []string `help:"For a script: the name or path of a pure-Python package. Can be repeated." sep:"none" placeholder:"NAME" group:"Software:" rare:""`
+	Runtime string   `help:"For a script: your own build of python.wasm." placeholder:"FILE" group:"Software:" rare:""`
 }
 
 // Python returns the tools for scripts. If no runtime is installed, they download it from the cluster. Commands that

@@ -11,7 +11,7 @@ import (
 
 // ContractFlag overrides the automatic choice of a program's contract (its ABI version).
 type ContractFlag struct {
-	Contract wasm.Contract `help:"Sandbox ABI version: w1, or w2, which adds a working directory, /tmp, freopen and realpath. Default: the version reported by sheaf app build." placeholder:"NAME"`
+	Contract wasm.Contract `help:"Sandbox ABI version: w1, or w2, which adds a working directory, /tmp, freopen and realpath. Default: the version reported by sheaf app build." placeholder:"NAME" rare:""`
 }
 
 // ExplainProgram adds the program's path to an error about the program. It returns nil for nil.

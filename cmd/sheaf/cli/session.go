@@ -18,15 +18,15 @@ import (
 
 // PlainFlag allows unencrypted HTTP to other machines.
 type PlainFlag struct {
-	PlainHTTP bool `help:"Allow unencrypted HTTP to other machines. Others can then read and modify the traffic." name:"plain-http" env:"SHEAF_PLAIN_HTTP"`
+	PlainHTTP bool `help:"Allow unencrypted HTTP to other machines. Others can then read and modify the traffic." name:"plain-http" env:"SHEAF_PLAIN_HTTP" rare:""`
 }
 
 // ServerFlags say which cluster a command talks to, and with which account.
 type ServerFlags struct {
-	Server  []string      `help:"URL of any coordinator of the cluster, or several, separated by commas." env:"SHEAF_SERVER" placeholder:"URL"`
-	Account string        `help:"File with your account's key, created if necessary. Default: ${default}." default:"${accountFile}" env:"SHEAF_ACCOUNT" type:"path" placeholder:"FILE"`
-	Timeout time.Duration `help:"How long to wait for the cluster." default:"60s"`
-	PlainFlag
+	Server    []string      `help:"URL of any coordinator of the cluster, or several, separated by commas." env:"SHEAF_SERVER" placeholder:"URL" group:"Connection:"`
+	Account   string        `help:"File with your account's key, created if necessary. Default: ${default}." default:"${accountFile}" env:"SHEAF_ACCOUNT" type:"path" placeholder:"FILE" group:"Connection:"`
+	Timeout   time.Duration `help:"How long to wait for the cluster." default:"60s" group:"Connection:" rare:""`
+	PlainFlag `group:"Connection:"`
 }
 
 // Session is a command's connection to a cluster. It is closed when the command ends.

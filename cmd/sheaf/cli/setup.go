@@ -13,7 +13,7 @@ import (
 // SetupFlags give tasks environment variables, directories and software.
 type SetupFlags struct {
 	Env   []string `help:"Set an environment variable for the program. In a job, the value can contain placeholders such as {seed}. Can be repeated." sep:"none" placeholder:"NAME=VALUE"`
-	Mkdir []string `help:"Create an empty output directory in the task. Can be repeated." sep:"none" placeholder:"DIR"`
+	Mkdir []string `help:"Create an empty output directory in the task. Can be repeated." sep:"none" placeholder:"DIR" rare:""`
 	EnvironmentFlags
 }
 

@@ -14,10 +14,10 @@ import (
 
 // LimitFlags override the limits of a job's tasks.
 type LimitFlags struct {
-	Work   string `help:"Limit on a task's instructions, such as 50T." placeholder:"N"`
-	Memory string `help:"Limit on a task's memory, such as 1GiB." placeholder:"SIZE"`
-	Output string `help:"Limit on a task's outputs, such as 100MiB." placeholder:"SIZE"`
-	Wall   string `help:"Limit on a task's wall-clock time, such as 4h." placeholder:"TIME"`
+	Work   string `help:"Limit on a task's instructions, such as 50T." placeholder:"N" group:"Limits:"`
+	Memory string `help:"Limit on a task's memory, such as 1GiB." placeholder:"SIZE" group:"Limits:"`
+	Output string `help:"Limit on a task's outputs, such as 100MiB." placeholder:"SIZE" group:"Limits:" rare:""`
+	Wall   string `help:"Limit on a task's wall-clock time, such as 4h." placeholder:"TIME" group:"Limits:"`
 }
 
 // ChangeLimits applies the flags that are set.
@@ -46,7 +46,7 @@ func setLimit[T any](limit *T, flag, text string, parse func(string) (T, error))
 
 // YesFlag skips the question about a very large job.
 type YesFlag struct {
-	Yes bool `short:"y" help:"Do not ask for confirmation when the job has a million tasks or more."`
+	Yes bool `short:"y" help:"Do not ask for confirmation when the job has a million tasks or more." rare:""`
 }
 
 // manyTasks is a number of tasks that suggests a typing error.

@@ -20,13 +20,13 @@ type jobFlags struct {
 	Args  programArgs `arg:"" optional:"" sep:"none" help:"The program's arguments. Arguments like seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values becomes a task."`
 	Table string      `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
 	Input []string    `help:"For a program: an input file or directory. Can be repeated." sep:"none" placeholder:"FILE"`
-	Stdin string      `help:"For a program: a file that it reads as standard input." placeholder:"FILE"`
+	Stdin string      `help:"For a program: a file that it reads as standard input." placeholder:"FILE" rare:""`
 	cli.SetupFlags
 	cli.ScriptFlags
 	cli.LimitFlags
 	cli.YesFlag
 
-	TrustedSites bool `help:"Let different machines of a site that the operator trusts confirm each other's results."`
+	TrustedSites bool `help:"Let different machines of a site that the operator trusts confirm each other's results." rare:""`
 
 	out string // the command's --out, if it has one
 }

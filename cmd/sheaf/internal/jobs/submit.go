@@ -22,8 +22,8 @@ type submitCommand struct {
 	jobFlags
 	Project string        `help:"The project that the job belongs to. Default: the project in the job file, or one named after your account." placeholder:"NAME"`
 	Watch   bool          `help:"Watch the job until it ends."`
-	Within  time.Duration `help:"Ask the cluster to promise to finish the job within this time, such as 36h or 2d. The public log records whether the promise was kept." placeholder:"TIME"`
-	Reach   *bool         `help:"Say how many machines may run the job, before uploading it. This is the default; with --json, --reach also prints the text to standard error." negatable:""`
+	Within  time.Duration `help:"Ask the cluster to promise to finish the job within this time, such as 36h or 2d. The public log records whether the promise was kept." placeholder:"TIME" rare:""`
+	Reach   *bool         `help:"Say how many machines may run the job, before uploading it. This is the default; with --json, --reach also prints the text to standard error." negatable:"" rare:""`
 	Attend  bool          `hidden:"" help:"Another command is about to wait for the job."`
 	tables.Flags
 	cli.ResultFlags

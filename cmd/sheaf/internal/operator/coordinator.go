@@ -33,32 +33,32 @@ import (
 
 // CoordinatorCommand is sheaf coordinator.
 type CoordinatorCommand struct {
-	Data      string `help:"Data directory of this node, created if necessary." required:"" placeholder:"DIR"`
-	Listen    string `help:"Address for clients and browsers. Default: ${default}." default:"127.0.0.1:7710" placeholder:"HOST:PORT"`
-	Raft      string `help:"Address for the other coordinators; default: --listen with a port 1000 higher." placeholder:"HOST:PORT"`
-	Advertise string `help:"URL at which clients reach this node, if it differs from --listen." placeholder:"URL"`
-	Name      string `help:"Name for a new node. Default: a generated name." placeholder:"NAME"`
-	Bootstrap bool   `help:"Start a new cluster with this node. Only needed the first time."`
-	Join      string `help:"URL of a node in the cluster to join. After the first start, only needed if all nodes have moved." placeholder:"URL"`
-	Replace   string `help:"With --join: the permanently lost node to replace. Only needed the first time." placeholder:"NAME"`
-	Token     string `help:"With --join: a token from sheaf operator token. Not needed if the whole cluster runs on this machine." env:"SHEAF_JOIN_TOKEN" placeholder:"TOKEN"`
-	groupFlags
-	httpsFlags
-	Publisher  []task.Key     `help:"With --bootstrap: only these accounts may publish. Default: anybody." placeholder:"KEY"`
-	Quota      int64          `help:"Disk quota, applied separately to inputs and outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
-	DebugAddr  string         `help:"Address for Go's profiler (pprof), on this machine only, such as 127.0.0.1:6060." placeholder:"HOST:PORT"`
-	CopyRate   cli.Size       `help:"How much data this node may copy per second when coordinators join or leave, in MiB or with a unit. 0 means no limit. Default: ${default}." default:"100" placeholder:"SIZE"`
-	Timing     string         `help:"Latency between the coordinators: lan for a few milliseconds, wan for up to 300 ms. Use the same value on all of them. Default: ${default}." default:"lan" enum:"lan,wan"`
-	Reserve    cli.Size       `help:"Disk space that uploads must leave free, in MiB or with a unit, such as 2GiB. Default: 1GiB." default:"1024" placeholder:"SIZE"`
-	S3         s3.Flags       `embed:"" prefix:"s3-"`
-	Scrub      cli.Size       `help:"How much stored data is checked for damage per second, in MiB or with a unit. 0 turns this off. Default: 4 MiB." default:"4" placeholder:"SIZE"`
-	Most       int            `help:"Maximum number of client connections. Beyond that, the longest-idle connections are closed. Default: ${default}." name:"max-connections" default:"8192" placeholder:"N"`
-	PerAddress int            `help:"Maximum connections per IP address (per /64 network for IPv6). Use 0 (no limit) behind a proxy on another machine. Default: ${default}." name:"max-connections-per-address" default:"512" placeholder:"N"`
-	Shared     []netip.Prefix `help:"Networks that many people share, such as a university's. Machines in them may check each other's results. Private networks always count as shared." name:"shared-network" placeholder:"CIDR"`
-	Power      grids.Flags    `embed:""`
-	Site       site.Flags     `embed:""`
-	Gateway    gateway.Flags  `embed:""`
-	Verbose    bool           `help:"Also log Raft activity." short:"v"`
+	Data       string `help:"Data directory of this node, created if necessary." required:"" placeholder:"DIR"`
+	Listen     string `help:"Address for clients and browsers. Default: ${default}." default:"127.0.0.1:7710" placeholder:"HOST:PORT"`
+	Raft       string `help:"Address for the other coordinators; default: --listen with a port 1000 higher." placeholder:"HOST:PORT" rare:""`
+	Advertise  string `help:"URL at which clients reach this node, if it differs from --listen." placeholder:"URL"`
+	Name       string `help:"Name for a new node. Default: a generated name." placeholder:"NAME"`
+	Bootstrap  bool   `help:"Start a new cluster with this node. Only needed the first time." group:"Creating or joining a cluster:"`
+	Join       string `help:"URL of a node in the cluster to join. After the first start, only needed if all nodes have moved." placeholder:"URL" group:"Creating or joining a cluster:"`
+	Replace    string `help:"With --join: the permanently lost node to replace. Only needed the first time." placeholder:"NAME" group:"Creating or joining a cluster:" rare:""`
+	Token      string `help:"With --join: a token from sheaf operator token. Not needed if the whole cluster runs on this machine." env:"SHEAF_JOIN_TOKEN" placeholder:"TOKEN" group:"Creating or joining a cluster:"`
+	groupFlags `group:"Creating or joining a cluster:"`
+	httpsFlags `group:"HTTPS:"`
+	Publisher  []task.Key     `help:"With --bootstrap: only these accounts may publish. Default: anybody." placeholder:"KEY" group:"Creating or joining a cluster:"`
+	Quota      int64          `help:"Disk quota, applied separately to inputs and outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes" group:"Disk:"`
+	DebugAddr  string         `help:"Address for Go's profiler (pprof), on this machine only, such as 127.0.0.1:6060." placeholder:"HOST:PORT" rare:""`
+	CopyRate   cli.Size       `help:"How much data this node may copy per second when coordinators join or leave, in MiB or with a unit. 0 means no limit. Default: ${default}." default:"100" placeholder:"SIZE" group:"Network:" rare:""`
+	Timing     string         `help:"Latency between the coordinators: lan for a few milliseconds, wan for up to 300 ms. Use the same value on all of them. Default: ${default}." default:"lan" enum:"lan,wan" group:"Network:" rare:""`
+	Reserve    cli.Size       `help:"Disk space that uploads must leave free, in MiB or with a unit, such as 2GiB. Default: 1GiB." default:"1024" placeholder:"SIZE" group:"Disk:" rare:""`
+	S3         s3.Flags       `embed:"" prefix:"s3-" group:"Storage in S3:"`
+	Scrub      cli.Size       `help:"How much stored data is checked for damage per second, in MiB or with a unit. 0 turns this off. Default: 4 MiB." default:"4" placeholder:"SIZE" group:"Disk:" rare:""`
+	Most       int            `help:"Maximum number of client connections. Beyond that, the longest-idle connections are closed. Default: ${default}." name:"max-connections" default:"8192" placeholder:"N" group:"Network:" rare:""`
+	PerAddress int            `help:"Maximum connections per IP address (per /64 network for IPv6). Use 0 (no limit) behind a proxy on another machine. Default: ${default}." name:"max-connections-per-address" default:"512" placeholder:"N" group:"Network:" rare:""`
+	Shared     []netip.Prefix `help:"Networks that many people share, such as a university's. Machines in them may check each other's results. Private networks always count as shared." name:"shared-network" placeholder:"CIDR" group:"Network:" rare:""`
+	Power      grids.Flags    `embed:"" group:"Optional services:"`
+	Site       site.Flags     `embed:"" group:"Optional services:"`
+	Gateway    gateway.Flags  `embed:"" group:"Optional services:"`
+	Verbose    bool           `help:"Also log Raft activity." short:"v" rare:""`
 }
 
 // exitTimeout is how long a coordinator may keep running after SIGTERM, even if it is still starting. A running node
