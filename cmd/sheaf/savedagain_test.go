@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"github.com/sheafgrid/sheaf/addons/commons/feed"
 	"github.com/sheafgrid/sheaf/addons/commons/policyfile"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -45,7 +46,7 @@ func allWritten() []written {
 		{"fleet scenario", "days: 2\ncarbon:\n  DE: 100\n", func(_ string, b []byte) (any, error) { return utility.Parse(b) }},
 		{"machine", "mon-fri:\n  8:30: on, used\n", func(_ string, b []byte) (any, error) { return script.Parse(b, time.UTC) }},
 		{"carbon", "{\"Emissions\":\n[{\"Location\":\"DE\",\"Time\":\"2026-12-20T11:00:00Z\",\"Rating\":312}]}\n", func(_ string, b []byte) (any, error) {
-			return carbon.SDK.Decode(b, "DE", time.Date(2026, 12, 20, 11, 30, 0, 0, time.UTC))
+			return feed.Decode(carbon.SDK, b, "DE", time.Date(2026, 12, 20, 11, 30, 0, 0, time.UTC))
 		}},
 		{"key", "", func(path string, _ []byte) (any, error) { return identity.Load(path, identity.Account) }},
 	}

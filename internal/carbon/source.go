@@ -4,7 +4,7 @@
 // What is old is not known, and what is not known is never clean. Yearly averages are there to account with, and make
 // no hour a clean one.
 //
-// It is pure: it does no I/O, reads no clock and draws no random number. Package carbon/feed fetches what it reads.
+// It is pure: it does no I/O, reads no clock and draws no random number. The commons add-on fetches the data.
 package carbon
 
 import (
@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -27,25 +26,6 @@ const (
 	WattTime        Format = "watttime"        // most grids, with a user's name and password
 	SDK             Format = "sdk"             // a file as the Carbon Aware SDK reads it
 )
-
-type about struct {
-	name   string // for people
-	decode func(b []byte, c *Curve) error
-}
-
-func (f Format) about() about {
-	switch f {
-	case GB:
-		return about{"GB Carbon Intensity", decodeGB}
-	case ElectricityMaps:
-		return about{"Electricity Maps", decodeElectricityMaps}
-	case WattTime:
-		return about{"WattTime", decodeWattTime}
-	case SDK:
-		return about{"Carbon Aware SDK file", decodeSDK}
-	}
-	return about{string(f), func([]byte, *Curve) error { return errors.New("unknown format") }}
-}
 
 var formats = []Format{GB, ElectricityMaps, WattTime, SDK}
 
@@ -96,13 +76,6 @@ func CheckPlace(place string) error {
 	return nil
 }
 
-// GBRegion is the number of one of Great Britain's regions: 13 of GB-13, 0 of GB.
-func GBRegion(place string) int {
-	_, number, _ := strings.Cut(place, "-")
-	n, _ := strconv.Atoi(number) // 0 is the whole country
-	return n
-}
-
 // What the averages are, and who says so. Their licence is CC BY 4.0.
 const (
 	AverageYear   = 2023
@@ -148,6 +121,9 @@ func Rough(place string) uint16 {
 // MaxAge is for how long an answer counts. After that nothing is known of the power any more.
 const MaxAge = 2 * time.Hour
 
+// ClockOff is how far clocks may differ before an answer counts as one from the future.
+const ClockOff = 15 * time.Minute
+
 // MaxGrams is more than any power plant emits for a kilowatt-hour.
 const MaxGrams = 3000
 
@@ -173,7 +149,7 @@ type Curve struct {
 // fresh reports whether the curve still counts. One from the future does not: some clock is wrong.
 func (c *Curve) fresh(now time.Time) bool {
 	age := now.Sub(c.Made)
-	return age <= MaxAge && age >= -clockOff
+	return age <= MaxAge && age >= -ClockOff
 }
 
 // Find is the span at a time, however old the curve is: for planning, not for calling power clean.
@@ -253,7 +229,7 @@ func (c *Curve) mean(hour, now time.Time) (grams int, known bool) {
 
 // With is the curve with what a newer one of the same source says. What is older than a day goes.
 func (c *Curve) With(newer Curve) Curve {
-	newer.Spans = arrange(slices.Concat(c.Spans, newer.Spans), newer.Made)
+	newer.Spans = Arrange(slices.Concat(c.Spans, newer.Spans), newer.Made)
 	return newer
 }
 
@@ -263,8 +239,8 @@ const (
 	future = 7 * 24 * time.Hour
 )
 
-// arrange sorts spans. Of two that begin at once the later in the list counts; each ends where the next begins.
-func arrange(spans []Span, now time.Time) (out []Span) {
+// Arrange sorts spans. Of two that begin at once the later in the list counts; each ends where the next begins.
+func Arrange(spans []Span, now time.Time) (out []Span) {
 	slices.SortStableFunc(spans, func(a, b Span) int { return a.From.Compare(b.From) })
 	for _, s := range spans {
 		if !s.To.After(s.From) || s.To.Before(now.Add(-past)) || s.From.After(now.Add(future)) {

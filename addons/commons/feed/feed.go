@@ -1,5 +1,5 @@
 // Package feed fetches how clean electricity is, and keeps it: from one of the public sources that package carbon
-// reads, over HTTPS, or from a file.
+// names, over HTTPS, or from a file.
 //
 // Nothing that a source does can do more than leave it unknown: it may stall, send garbage, send without end, or lie
 // about the time. A key goes to its source alone, and into no message.
@@ -114,7 +114,7 @@ func own(s carbon.Source, place string, now time.Time) (base string, all []reque
 	switch s.Format {
 	case carbon.GB:
 		path := "/intensity/" + now.UTC().Truncate(time.Hour).Format("2006-01-02T15:04Z") + "/fw48h"
-		if region := carbon.GBRegion(place); region > 0 {
+		if region := gbRegion(place); region > 0 {
 			path = fmt.Sprintf("/regional%s/regionid/%d", path, region)
 		}
 		return "https://api.carbonintensity.org.uk", []request{{path: path}}
@@ -135,11 +135,11 @@ func (f *Feed) fetch(ctx context.Context) (curve carbon.Curve, err error) {
 		return curve, errors.New("no country or grid zone is configured")
 	}
 	if address != "" && !strings.Contains(address, "://") {
-		b, err := small(address, carbon.MaxAnswer)
+		b, err := small(address, maxAnswer)
 		if err != nil {
 			return curve, err
 		}
-		return f.cfg.Source.Format.Decode(b, f.cfg.Place, now)
+		return Decode(f.cfg.Source.Format, b, f.cfg.Place, now)
 	}
 	base, requests := own(f.cfg.Source, f.cfg.Place, now)
 	if address != "" {
@@ -157,7 +157,7 @@ func (f *Feed) fetch(ctx context.Context) (curve carbon.Curve, err error) {
 		}
 		var c carbon.Curve
 		if err == nil {
-			c, err = f.cfg.Source.Format.Decode(b, f.cfg.Place, now)
+			c, err = Decode(f.cfg.Source.Format, b, f.cfg.Place, now)
 		}
 		if err != nil {
 			return curve, err
@@ -205,7 +205,7 @@ func (f *Feed) get(ctx context.Context, address string, header http.Header) ([]b
 	default:
 		return nil, fmt.Errorf("%s returned HTTP status %d", u.Host, answer.StatusCode)
 	}
-	b, err := io.ReadAll(io.LimitReader(answer.Body, carbon.MaxAnswer+1)) // Decode refuses the byte too many
+	b, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer+1)) // Decode refuses the byte too many
 	if err != nil {
 		return nil, fmt.Errorf("the response from %s was interrupted: %w", u.Host, remote.WithoutURL(err))
 	}
@@ -280,7 +280,7 @@ func (f *Feed) remember(answers []json.RawMessage, now time.Time) {
 
 // recall is what was kept, where it is of the same source and still counts.
 func (f *Feed) recall(now time.Time) (curve carbon.Curve, err error) {
-	b, err := small(f.cfg.Cache, 2*carbon.MaxAnswer+maxKey)
+	b, err := small(f.cfg.Cache, 2*maxAnswer+maxKey)
 	if err != nil {
 		return curve, err
 	}
@@ -292,7 +292,7 @@ func (f *Feed) recall(now time.Time) (curve carbon.Curve, err error) {
 		return curve, errors.New("the cached data is from a different source")
 	}
 	for _, b := range k.Answers {
-		c, err := f.cfg.Source.Format.Decode(b, k.Place, k.Fetched)
+		c, err := Decode(f.cfg.Source.Format, b, k.Place, k.Fetched)
 		if err != nil {
 			return carbon.Curve{}, err
 		}

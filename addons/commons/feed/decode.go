@@ -1,4 +1,4 @@
-package carbon
+package feed
 
 import (
 	"bytes"
@@ -12,51 +12,75 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/text/textfile"
 )
 
-// ErrAnswer is wrapped by every refusal of what a source said.
-var ErrAnswer = errors.New("invalid data from the source")
+// errAnswer is wrapped by every refusal of what a source said.
+var errAnswer = errors.New("invalid data from the source")
 
-// MaxAnswer bounds an answer, in bytes. The longest real ones have a tenth of that.
-const MaxAnswer = 4 << 20
+// maxAnswer bounds an answer, in bytes. The longest real ones have a tenth of that.
+const maxAnswer = 4 << 20
 
 // maxDepth is how deep an answer may nest. Real ones need five.
 const maxDepth = 16
 
-// clockOff is how far clocks may differ before an answer counts as one from the future.
-const clockOff = 15 * time.Minute
+type about struct {
+	name   string // for people
+	decode func(b []byte, c *carbon.Curve) error
+}
+
+func aboutFormat(f carbon.Format) about {
+	switch f {
+	case carbon.GB:
+		return about{"GB Carbon Intensity", decodeGB}
+	case carbon.ElectricityMaps:
+		return about{"Electricity Maps", decodeElectricityMaps}
+	case carbon.WattTime:
+		return about{"WattTime", decodeWattTime}
+	case carbon.SDK:
+		return about{"Carbon Aware SDK file", decodeSDK}
+	}
+	return about{string(f), func([]byte, *carbon.Curve) error { return errors.New("unknown format") }}
+}
+
+// gbRegion is the number of one of Great Britain's regions: 13 of GB-13, 0 of GB.
+func gbRegion(place string) int {
+	_, number, _ := strings.Cut(place, "-")
+	n, _ := strconv.Atoi(number) // 0 is the whole country
+	return n
+}
 
 // Decode reads an answer that was fetched at a time, for a place. It refuses one that is too large, is for another
 // place, has a value that no power plant reaches, or comes from the future.
-func (f Format) Decode(b []byte, place string, fetched time.Time) (Curve, error) {
-	c := Curve{Place: place, Source: f.about().name, Made: fetched}
+func Decode(f carbon.Format, b []byte, place string, fetched time.Time) (carbon.Curve, error) {
+	c := carbon.Curve{Place: place, Source: aboutFormat(f).name, Made: fetched}
 	b, err := text(b)
 	if err == nil {
-		err = f.about().decode(b, &c)
+		err = aboutFormat(f).decode(b, &c)
 	}
-	if err == nil && c.Made.After(fetched.Add(clockOff)) {
+	if err == nil && c.Made.After(fetched.Add(carbon.ClockOff)) {
 		err = fmt.Errorf("the data is dated %s, but the time is now %s: either the source's clock or this machine's is wrong", c.Made.UTC().Format(time.RFC3339), fetched.UTC().Format(time.RFC3339))
 	}
 	if err == nil {
 		if c.Made.After(fetched) {
 			c.Made = fetched
 		}
-		if c.Spans = arrange(c.Spans, fetched); len(c.Spans) == 0 {
+		if c.Spans = carbon.Arrange(c.Spans, fetched); len(c.Spans) == 0 {
 			err = errors.New("no data for today or the coming days")
 		}
 	}
 	if err != nil {
-		return Curve{}, fmt.Errorf("%w: %s: %w", ErrAnswer, f.about().name, err)
+		return carbon.Curve{}, fmt.Errorf("%w: %s: %w", errAnswer, aboutFormat(f).name, err)
 	}
 	return c, nil
 }
 
 // text is an answer, or a saved file, as JSON. It is checked for size and depth first.
 func text(b []byte) ([]byte, error) {
-	if len(b) > MaxAnswer {
-		return nil, fmt.Errorf("the response is larger than %d bytes", MaxAnswer)
+	if len(b) > maxAnswer {
+		return nil, fmt.Errorf("the response is larger than %d bytes", maxAnswer)
 	}
 	b, err := textfile.Decode(b)
 	if err != nil {
@@ -85,21 +109,21 @@ func text(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-func (c *Curve) add(from, to time.Time, value *float64, scale float64, forecast bool) error {
+func addSpan(c *carbon.Curve, from, to time.Time, value *float64, scale float64, forecast bool) error {
 	if value == nil {
 		return nil // many sources leave out what they do not know yet
 	}
 	grams := math.Round(*value * scale)
-	if !(grams >= 0 && grams <= MaxGrams) {
+	if !(grams >= 0 && grams <= carbon.MaxGrams) {
 		return fmt.Errorf("%g g of CO2e per kWh is out of range", grams)
 	}
-	c.Spans = append(c.Spans, Span{from, to, int(grams), forecast})
+	c.Spans = append(c.Spans, carbon.Span{From: from, To: to, Grams: int(grams), Forecast: forecast})
 	return nil
 }
 
-// last ends spans of which only the beginning is known where the next begins; alone is for a single one.
-func (c *Curve) last(alone time.Duration) {
-	slices.SortStableFunc(c.Spans, func(a, b Span) int { return a.From.Compare(b.From) })
+// endSpans ends spans of which only the beginning is known where the next begins; alone is for a single one.
+func endSpans(c *carbon.Curve, alone time.Duration) {
+	slices.SortStableFunc(c.Spans, func(a, b carbon.Span) int { return a.From.Compare(b.From) })
 	for i := range c.Spans {
 		s := &c.Spans[i]
 		switch {
@@ -136,7 +160,7 @@ type halfHour struct {
 }
 
 // decodeGB reads api.carbonintensity.org.uk: half-hours of the country, or of one of its regions.
-func decodeGB(b []byte, c *Curve) error {
+func decodeGB(b []byte, c *carbon.Curve) error {
 	var in struct{ Data json.RawMessage }
 	if err := json.Unmarshal(b, &in); err != nil {
 		return err
@@ -153,7 +177,7 @@ func decodeGB(b []byte, c *Curve) error {
 		return err
 	}
 	if len(regions) == 1 && regions[0].Data != nil {
-		if want := GBRegion(c.Place); regions[0].RegionID != want {
+		if want := gbRegion(c.Place); regions[0].RegionID != want {
 			return fmt.Errorf("the data is for region %d, not %d", regions[0].RegionID, want)
 		}
 		half = regions[0].Data
@@ -165,7 +189,7 @@ func decodeGB(b []byte, c *Curve) error {
 		if value == nil {
 			value, forecast = h.Intensity.Forecast, true
 		}
-		if err := c.add(time.Time(h.From), time.Time(h.To), value, 1, forecast); err != nil {
+		if err := addSpan(c, time.Time(h.From), time.Time(h.To), value, 1, forecast); err != nil {
 			return err
 		}
 	}
@@ -173,7 +197,7 @@ func decodeGB(b []byte, c *Curve) error {
 }
 
 // decodeElectricityMaps reads its latest hour, or its forecast.
-func decodeElectricityMaps(b []byte, c *Curve) error {
+func decodeElectricityMaps(b []byte, c *carbon.Curve) error {
 	type point struct {
 		CarbonIntensity *float64
 		Datetime        time.Time
@@ -192,14 +216,14 @@ func decodeElectricityMaps(b []byte, c *Curve) error {
 	}
 	c.Made = cmp.Or(in.UpdatedAt, c.Made)
 	for _, p := range in.Forecast {
-		if err := c.add(p.Datetime, p.Datetime, p.CarbonIntensity, 1, true); err != nil {
+		if err := addSpan(c, p.Datetime, p.Datetime, p.CarbonIntensity, 1, true); err != nil {
 			return err
 		}
 	}
-	if err := c.add(in.Datetime, in.Datetime, in.CarbonIntensity, 1, false); err != nil {
+	if err := addSpan(c, in.Datetime, in.Datetime, in.CarbonIntensity, 1, false); err != nil {
 		return err
 	}
-	c.last(MaxAge) // the latest hour counts until the next is told
+	endSpans(c, carbon.MaxAge) // the latest hour counts until the next is told
 	return nil
 }
 
@@ -207,7 +231,7 @@ func decodeElectricityMaps(b []byte, c *Curve) error {
 const gramsPerPound = 0.45359237
 
 // decodeWattTime reads a forecast of version 3, in pounds per megawatt-hour.
-func decodeWattTime(b []byte, c *Curve) error {
+func decodeWattTime(b []byte, c *carbon.Curve) error {
 	var in struct {
 		Data []struct {
 			PointTime time.Time `json:"point_time"`
@@ -231,11 +255,11 @@ func decodeWattTime(b []byte, c *Curve) error {
 	c.Marginal = in.Meta.SignalType == "co2_moer"
 	c.Made = cmp.Or(in.Meta.GeneratedAt, c.Made)
 	for _, p := range in.Data {
-		if err := c.add(p.PointTime, p.PointTime, p.Value, gramsPerPound, true); err != nil {
+		if err := addSpan(c, p.PointTime, p.PointTime, p.Value, gramsPerPound, true); err != nil {
 			return err
 		}
 	}
-	c.last(5 * time.Minute)
+	endSpans(c, 5*time.Minute)
 	return nil
 }
 
@@ -265,7 +289,7 @@ func timeSpan(text string) time.Duration {
 }
 
 // decodeSDK reads a data file of the Carbon Aware SDK: values of many places, some with a duration.
-func decodeSDK(b []byte, c *Curve) error {
+func decodeSDK(b []byte, c *carbon.Curve) error {
 	var in struct {
 		Emissions []struct {
 			Location string
@@ -283,13 +307,13 @@ func decodeSDK(b []byte, c *Curve) error {
 		}
 		from := time.Time(e.Time)
 		to := from.Add(timeSpan(e.Duration))
-		if err := c.add(from, to, (*float64)(e.Rating), 1, true); err != nil {
+		if err := addSpan(c, from, to, (*float64)(e.Rating), 1, true); err != nil {
 			return err
 		}
 	}
 	if len(c.Spans) == 0 {
 		return fmt.Errorf("no data for %s", c.Place)
 	}
-	c.last(time.Hour)
+	endSpans(c, time.Hour)
 	return nil
 }
