@@ -1,9 +1,9 @@
 package commons
 
 import (
-	"fmt"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/commons/logtext"
 	"github.com/sheafgrid/sheaf/addons/commons/verify"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -48,8 +48,8 @@ func (c *compareCommand) Run(a *app) error {
 
 func showLoan(a *app, title string, l *verify.Loan) {
 	a.Say("%s:", title)
-	a.Say("  in the borrower's log: %s", givenText(l.Borrowed))
-	a.Say("  in the lender's log:   %s", givenText(l.Lent))
+	a.Say("  in the borrower's log: %s", logtext.Given(l.Borrowed))
+	a.Say("  in the lender's log:   %s", logtext.Given(l.Lent))
 	if l.Flag == protocol.LoanUnreachable {
 		a.Say("  The lender cannot reach the borrower.")
 	} else if l.Lent != l.Borrowed && len(l.Problems) == 0 {
@@ -61,27 +61,4 @@ func showLoan(a *app, title string, l *verify.Loan) {
 	for _, problem := range l.Problems {
 		a.Say("  WRONG  %s", terminal.Printable(problem))
 	}
-}
-
-func givenText(g protocol.Given) string {
-	return terminal.Plural(g.Results, "result") + " and " + terminal.Plural(g.Credit, "credit")
-}
-
-func borrowedText(b *protocol.AnnouncedBorrowed) string {
-	var totals []string
-	for _, l := range b.Lenders {
-		totals = append(totals, fmt.Sprintf("%s so far from machines lent by %s", givenText(l.Given), l.Lender))
-	}
-	return terminal.Printable(strings.Join(totals, "; "))
-}
-
-func lentText(l *protocol.AnnouncedLent) string {
-	text := fmt.Sprintf("%s so far for partner %s", givenText(l.Total), l.Borrower)
-	if l.Entry != 0 {
-		text += fmt.Sprintf(", according to its entry %d", l.Entry)
-	}
-	if l.Problem != "" {
-		text += "; flagged: " + l.Problem.Text()
-	}
-	return terminal.Printable(text)
 }

@@ -1,9 +1,11 @@
 package commons
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 
+	"github.com/sheafgrid/sheaf/addons/commons/logtext"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -57,7 +59,7 @@ func (c *checkCommand) Run(a *app) error {
 		return err
 	}
 	a.Say("Verified: this is entry %d of the log of cluster %s:", p.Index, p.Origin)
-	a.Say("%s  %s", e.Kind, entryText(e, p.Entry))
+	a.Say("%s  %s", e.Kind, cmp.Or(logtext.Entry(e), string(p.Entry)))
 	return nil
 }
 

@@ -189,7 +189,7 @@ func TestPages(t *testing.T) {
 				t.Errorf("from task %d of 4 on there are %+v, want %d of them", from, page, want)
 			}
 		}
-		if _, page := send(t, c, "GET", "/log", nil); !strings.Contains(page, "final.") {
+		if _, page := send(t, c, "GET", "/log", nil); !strings.Contains(page, fmt.Sprintf(`job <a href="/jobs/%s">%[1]s</a>, level 0: 4 tasks final`, id)) {
 			t.Error("the release is not on the log's page")
 		}
 		for _, path := range []string{"/assets/style.css", "/assets/live.js", "/readyz"} {

@@ -35,7 +35,7 @@ func TestPartnerListIsPublished(t *testing.T) {
 		if got := home.NewHost(1, nil).Contact(0).PartnersVersion; got != list.Version {
 			t.Errorf("a host was told version %d, want %d", got, list.Version)
 		}
-		for path, text := range map[string]string{"/": "&lt;b&gt;Goodbye", "/partners": "Gets 20%", "/log": "1 partner, and names a successor"} {
+		for path, text := range map[string]string{"/": "&lt;b&gt;Goodbye", "/partners": "Gets 20%", "/log": "; the successor is "} {
 			if page := string(home.Get(path)); !strings.Contains(page, text) {
 				t.Errorf("%s lacks %q:\n%s", path, text, page)
 			}

@@ -50,7 +50,7 @@ func TestSiteFinishesAPinnedJobAlone(t *testing.T) {
 		j.verify(t)
 		shows(t, c, "/jobs/"+j.id.String(), http.StatusOK, "40 results were confirmed within", "&lt;b&gt;Campus", "!<b>Campus")
 		shows(t, c, "/shares", http.StatusOK, "&lt;b&gt;Campus", site.String())
-		shows(t, c, "/log", http.StatusOK, "&lt;b&gt;Campus is now")
+		shows(t, c, "/log", http.StatusOK, "is trusted as the site &#34;&lt;b&gt;Campus")
 
 		j.id = plain
 		if v := j.ownView(); v.Levels[0].Begun > 0 || !strings.Contains(v.Helps, "--trusted-sites") {

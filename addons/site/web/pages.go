@@ -2,7 +2,6 @@ package web
 
 import (
 	"fmt"
-	"html/template"
 	"io"
 	"reflect"
 	"slices"
@@ -156,14 +155,6 @@ type Team struct {
 	Accounts []protocol.ListedAccount // the most credit first
 }
 
-type Log struct {
-	Top
-	Size    uint64
-	Root    task.Digest
-	Key     string
-	Entries []protocol.LogEntry // the latest first
-}
-
 type Bring struct{ Top }
 
 type API struct {
@@ -194,86 +185,6 @@ type Wrong struct {
 func Write(w io.Writer, page Page) error {
 	name := strings.ToLower(strings.TrimSuffix(reflect.TypeOf(page).Name(), "Page"))
 	return pages().ExecuteTemplate(w, name+".html", page)
-}
-
-func entry(e protocol.LogEntry) template.HTML {
-	job := func(id task.JobID) string { return fmt.Sprintf(`<a href="/jobs/%s">%s</a>`, id, id) }
-	text := "An entry of type " + template.HTMLEscapeString(e.Kind) + "."
-	switch a := e.What.(type) {
-	case *protocol.AnnouncedRelease:
-		text = fmt.Sprintf("%s %s of job %s %s final.", count(a.Tasks), noun(a.Tasks, "result", "results"), job(a.Job), noun(a.Tasks, "is", "are"))
-		if a.Level > 0 {
-			text = fmt.Sprintf("A part of the reduction of job %s is final.", job(a.Job))
-		}
-	case *protocol.AnnouncedEpoch:
-		text = fmt.Sprintf("The lottery key of epoch %d was chosen; this is its hash.", a.Epoch)
-		if !a.Key.IsZero() {
-			text = fmt.Sprintf("The lottery key of epoch %d is now public: anyone can verify the spot-check draws.", a.Epoch)
-		}
-	case *protocol.AnnouncedVerdict:
-		text = fmt.Sprintf("A machine returned a wrong result for task %s of job %s. Its results for that program no longer count.", count(a.Task), job(a.Job))
-	case *protocol.AnnouncedErratum:
-		text = fmt.Sprintf("Task %s of job %s had a wrong result, which was corrected.", count(a.Task), job(a.Job))
-	case *protocol.AnnouncedPolicy:
-		text = fmt.Sprintf("Version %d of the sharing rules takes effect on %s.", a.Policy.Version, dateOf(a.From))
-	case *protocol.AnnouncedClass:
-		text = fmt.Sprintf("The project %s belongs to the class %s.", template.HTMLEscapeString(a.Project), a.Class)
-	case *protocol.AnnouncedVersion:
-		text = fmt.Sprintf("The app %s of the project %s has a new version.", template.HTMLEscapeString(a.App), template.HTMLEscapeString(a.Project))
-	case *protocol.AnnouncedVouch:
-		text = "Somebody vouched for an account."
-	case *protocol.AnnouncedAgreement:
-		text = fmt.Sprintf("Job %s was submitted: %s %s for %s, in the class %s.", job(a.Job), count(a.Tasks), noun(a.Tasks, "task", "tasks"), template.HTMLEscapeString(a.Project), a.Class)
-	case *protocol.AnnouncedBill:
-		text = fmt.Sprintf("Job %s has ended and cost %s %s.", job(a.Job), count(a.Bill.Total), noun(a.Bill.Total, "credit", "credits"))
-		if e := a.Electricity.Energy(); e != nil {
-			text += fmt.Sprintf(" Each result took about %s.", e)
-		}
-	case *protocol.AnnouncedDay:
-		text = fmt.Sprintf(`How the fleet was shared on %s: <a href="/shares">by class</a>.`, date(a.Day))
-	case *protocol.AnnouncedConcentration:
-		text = fmt.Sprintf(`How evenly the fleet was spread on %s: <a href="/people#spread">by country and account</a>.`, date(a.Day))
-	case *protocol.AnnouncedPartners:
-		text = partnersEntry(a)
-	case *protocol.AnnouncedKnown:
-		text = "An operator vouched for an account."
-	case *protocol.AnnouncedOperator:
-		text = fmt.Sprintf("An operator key now has the role %s.", a.Role)
-		if a.Role == protocol.RoleNone {
-			text = "An operator key's role was revoked."
-		}
-	case *protocol.AnnouncedSite:
-		text = fmt.Sprintf("%s is no longer a trusted site.", template.HTMLEscapeString(a.Name))
-		if a.Trusted {
-			text = fmt.Sprintf(`%s is now a <a href="/shares#sites">trusted site</a>.`, template.HTMLEscapeString(a.Name))
-		}
-	case *protocol.AnnouncedSiteResults:
-		text = fmt.Sprintf("A trusted site's machines confirmed each other on %s %s of job %s.", count(a.Results), noun(a.Results, "result", "results"), job(a.Job))
-	case *protocol.AnnouncedBan:
-		text = "An operator lifted a ban."
-		if a.Until != 0 {
-			text = fmt.Sprintf("An operator banned an account or a machine until %s.", dateOf(a.Until))
-		}
-	case *protocol.AnnouncedCancel:
-		text = fmt.Sprintf("An operator cancelled job %s.", job(a.Job))
-	case *protocol.AnnouncedNotice:
-		text = fmt.Sprintf("An operator withdrew the deletion notice for job %s.", job(a.Job))
-		if a.From != 0 {
-			text = fmt.Sprintf("An operator gave notice that the results of job %s will be deleted on %s.", job(a.Job), dateOf(a.From))
-		}
-	case *protocol.AnnouncedBorrowed:
-		text = fmt.Sprintf(`The work <a href="/partners#borrowed">borrowed</a> from %d %s was added up.`, len(a.Lenders), noun(len(a.Lenders), "cluster", "clusters"))
-	case *protocol.AnnouncedLent:
-		text = fmt.Sprintf(`A partner's log shows %s credits for the machines <a href="/partners#lent">lent</a> to it.`, count(a.Total.Credit))
-		if a.Problem != "" {
-			text = fmt.Sprintf(`A <a href="/partners#lent">partner</a> was flagged: %s.`, template.HTMLEscapeString(a.Problem.Text()))
-		}
-	case *protocol.AnnouncedForget:
-		text = fmt.Sprintf("Job %s was forgotten: its results have been deleted.", job(a.Job))
-	case *protocol.AnnouncedRestore:
-		text = "The cluster was restored from a backup."
-	}
-	return template.HTML(text) // numbers and ids alone, or escaped
 }
 
 type Shares struct {

@@ -1,8 +1,6 @@
 package web
 
 import (
-	"fmt"
-
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
@@ -20,15 +18,6 @@ func (t Top) Moving() bool {
 
 // Successor returns a header from which commands for the successor can be made. The cluster must be closing.
 func (t Top) Successor() Top { return Top{URL: t.Cluster.Closing.Successor.URLs[0]} }
-
-// partnersEntry describes an entry of the public log, in HTML.
-func partnersEntry(a *protocol.AnnouncedPartners) string {
-	closing := ""
-	if a.Closing != nil {
-		closing = ", and names a successor"
-	}
-	return fmt.Sprintf(`The <a href="/partners">partner list</a> now has %d %s%s.`, len(a.Partners), noun(len(a.Partners), "partner", "partners"), closing)
-}
 
 // Lend returns the command with which another cluster's operator lends to this cluster.
 func (p Partners) Lend() string { return "sheaf operator partners add " + p.address() + p.plain() }
