@@ -17,6 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
@@ -169,7 +170,7 @@ func (c *Command) batchRules(atPartners []plan.PartnerChoice) (r plan.Rules, err
 		if !found || !slices.Contains(batchSettings, name) {
 			return r, fmt.Errorf("--set %.40q: expected NAME=VALUE, where NAME is one of %s", setting, strings.Join(batchSettings, ", "))
 		}
-		if err := r.Choose(name, value); err != nil {
+		if err := settings.Choose(&r, name, value); err != nil {
 			return r, fmt.Errorf("--set %w", err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/remote"
@@ -124,7 +125,7 @@ func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
 	if len(rules.Weights) > 0 {
 		a.Say("Work is divided by weight: %s.", control.WeightsText(rules.Weights))
 	}
-	if text := rules.When.About(); text != "" {
+	if text := settings.DescribeWhen(&rules.When); text != "" {
 		a.Say("When: %s. To change this, use sheaf client preset or sheaf client set.", text)
 	}
 	for _, text := range limitWarnings(rules, here) {

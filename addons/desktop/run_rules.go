@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -97,7 +98,7 @@ func (c *RunCommand) ownRules(m *plan.Machine) (plan.Rules, error) {
 		r = unconditional
 		r.Cores = max(1, m.Cores/2)
 		if c.Cores == 0 && c.RefereeFor == "" {
-			r.When, r.Cores = plan.Usual(m).When, plan.Usual(m).Cores
+			r.When, r.Cores = settings.Usual(m).When, settings.Usual(m).Cores
 		}
 	case err != nil:
 		return r, terminal.Usagef("%w\nCorrect the file, or delete it and use --allow and --cores", err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -111,13 +112,13 @@ func (c *setCommand) Run(a *app) error {
 	}
 	for _, s := range change.Set {
 		// A running client would refuse it too, but in text that has no code. Scripts rely on the exit code.
-		if err := new(plan.Rules).Choose(s.Name, s.Value); err != nil {
+		if err := settings.Choose(new(plan.Rules), s.Name, s.Value); err != nil {
 			return terminal.WithExit(publisher.CodeUsage.Errorf("%w", err), terminal.ExitFailed)
 		}
 	}
 	return c.changeAndShow(a, change, func(r control.Rules) {
 		if len(change.Set) > 0 {
-			r.Settings = slices.DeleteFunc(r.Settings, func(s plan.Setting) bool {
+			r.Settings = slices.DeleteFunc(r.Settings, func(s settings.Setting) bool {
 				return !slices.ContainsFunc(change.Set, func(c control.Setting) bool { return c.Name == s.Name })
 			})
 			r.Unfelt = "" // mentioned only when all settings are listed
@@ -132,7 +133,7 @@ func sayRules(a *app, r control.Rules) {
 	var shown plan.Rules
 	for _, s := range r.Settings {
 		rows = append(rows, []string{s.Name, cmp.Or(s.Value, "-"), s.About})
-		_ = shown.Set(s.Name, s.Value) // a setting that stays zero causes no warning
+		_ = settings.Set(&shown, s.Name, s.Value) // a setting that stays zero causes no warning
 	}
 	a.Table([]string{"SETTING", "VALUE", ""}, rows)
 	here := machine.ForTasks(0)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 )
 
@@ -41,7 +42,7 @@ func (c *statusCommand) Run(a *app) error {
 	if s.CacheFailure != "" {
 		a.Item("cache", "failed when it was last used, so other sources took over: %s. Check it with: sheaf client doctor", s.CacheFailure)
 	}
-	cardAllowed := slices.ContainsFunc(s.Rules.Settings, func(limit plan.Setting) bool { return limit.Name == "gpu" && limit.Value != "no" })
+	cardAllowed := slices.ContainsFunc(s.Rules.Settings, func(limit settings.Setting) bool { return limit.Name == "gpu" && limit.Value != "no" })
 	var limits []string
 	for _, limit := range s.Rules.Settings {
 		if limit.Value != "" && limit.Value != "any" && (cardAllowed || !strings.HasPrefix(limit.Name, "gpu")) {

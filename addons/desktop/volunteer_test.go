@@ -12,8 +12,8 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/journal"
-	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -55,7 +55,7 @@ func TestLimitsBeforeTheFirstStart(t *testing.T) {
 	}
 	here := machine.Here()
 	r, err := (&RunCommand{Data: f.Data, Allow: []string{"a"}}).ownRules(here)
-	if err != nil || r.Region != "DE" || r.When.Battery != plan.Usual(here).When.Battery || !r.Allows("a") {
+	if err != nil || r.Region != "DE" || r.When.Battery != settings.Usual(here).When.Battery || !r.Allows("a") {
 		t.Errorf("the first start has %+v, %v", r, err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 )
 
@@ -40,7 +41,7 @@ func TestCardRests(t *testing.T) {
 		r, m := plan.Rules{Cores: 2, Memory: 1 << 30}, plan.Machine{Cores: 2, Senses: c.senses}
 		for setting := range strings.FieldsSeq(c.set) {
 			name, value, _ := strings.Cut(setting, "=")
-			if err := r.Choose(name, value); err != nil {
+			if err := settings.Choose(&r, name, value); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -55,9 +56,9 @@ func TestCardRests(t *testing.T) {
 
 func TestPresetsLeaveTheCardAlone(t *testing.T) {
 	for _, card := range []plan.CardRules{{}, {Allowed: true, Heat: 70}} {
-		for _, name := range plan.Presets {
+		for _, name := range settings.Presets {
 			r := plan.Rules{When: plan.Conditions{Card: card}}
-			if _, err := r.Preset(name, &plan.Machine{Cores: 4}); err != nil || r.When.Card != card {
+			if _, err := settings.Preset(&r, name, &plan.Machine{Cores: 4}); err != nil || r.When.Card != card {
 				t.Errorf("%s makes %+v of %+v: %v", name, r.When.Card, card, err)
 			}
 		}

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
 	"github.com/sheafgrid/sheaf/internal/carbon"
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
 // Conditions are when a machine may compute. The zero value sets none: it computes whatever else it does.
@@ -72,7 +70,7 @@ func (c *Conditions) Validate() error {
 		return fmt.Errorf("%q contains an invalid program name; use the name shown by the `top` command", c.Programs)
 	}
 	for _, h := range c.Hours {
-		if err := h.validate(); err != nil {
+		if err := h.Validate(); err != nil {
 			return err
 		}
 	}
@@ -199,47 +197,6 @@ func sooner(a, b time.Time) time.Time {
 	return a
 }
 
-// About says when a machine computes; nothing: always.
-func (c *Conditions) About() string {
-	var words []string
-	say := func(holds bool, format string, args ...any) {
-		if holds {
-			words = append(words, fmt.Sprintf(format, args...))
-		}
-	}
-	say(c.HeedUser && c.CoresInUse == 0, "not while the machine is in use")
-	say(c.HeedUser && c.CoresInUse > 0, "%s at once while the machine is in use", tasksText(c.CoresInUse))
-	say(c.Battery == OnlyMains, "not on battery")
-	say(c.Battery > 0 && c.Battery < OnlyMains, "on battery down to %d %%", c.Battery)
-	say(c.Unmetered, "no transfers over metered networks")
-	say(c.Volume > 0, "at most %d MiB a day over the network", c.Volume)
-	say(c.Load == 0, "even while other programs need the CPU")
-	say(c.Load > 0 && c.Load < AllLoad, "not while other programs use more than %d %% of the CPU", c.Load)
-	say(c.Heat > 0, "below %d °C", c.Heat)
-	say(len(c.Programs) > 0, "not while %s is running", strings.Join(c.Programs, " or "))
-	say(len(c.Hours) > 0, "only %s", HoursText(c.Hours))
-	say(c.Power.Below > 0, "only while carbon intensity is below %d g of CO2e per kWh", c.Power.Below)
-	say(c.Power.Hours > 0, "only in the %d hours of each day with the cleanest power", c.Power.Hours)
-	say(c.Power.Surplus > 0, "only with a solar surplus of more than %d W", c.Power.Surplus)
-	return strings.Join(words, "; ")
-}
-
-func tasksText(n int) string {
-	if n == 1 {
-		return "1 task"
-	}
-	return fmt.Sprintf("%d tasks", n)
-}
-
-// About says how much a machine computes, and when.
-func (r *Rules) About() string {
-	text := tasksText(r.Cores) + " at once"
-	if when := r.When.About(); when != "" {
-		text += "; " + when
-	}
-	return text
-}
-
 // Hours are full hours on some days of the week, by the machine's own clock.
 type Hours struct {
 	First, Last time.Weekday // days, both included; Last may be before First: sat to mon
@@ -248,51 +205,8 @@ type Hours struct {
 
 var days = [...]string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}
 
-// ParseHours reads "mon-fri 19-7", "sat" or "22-6".
-func ParseHours(text string) (h Hours, err error) {
-	h = Hours{First: time.Monday, Last: time.Sunday, To: 24}
-	words := strings.Fields(strings.ReplaceAll(strings.ToLower(quantity.Plain(text)), " - ", "-"))
-	wrong := fmt.Errorf("cannot parse the hours %.40q; expected something like: mon-fri 19-7, sat-sun, 22-6", text)
-	if len(words) == 0 || len(words) > 2 {
-		return h, wrong
-	}
-	if first, last, ok := parseDays(words[0]); ok {
-		h.First, h.Last = first, last
-		words = words[1:]
-	}
-	if len(words) == 1 {
-		from, to, _ := strings.Cut(words[0], "-")
-		var errFrom, errTo error
-		h.From, errFrom = strconv.Atoi(strings.TrimSuffix(from, ":00"))
-		h.To, errTo = strconv.Atoi(strings.TrimSuffix(to, ":00"))
-		if errFrom != nil || errTo != nil {
-			return h, wrong
-		}
-	} else if len(words) > 1 {
-		return h, wrong
-	}
-	return h, h.validate()
-}
-
-func parseDays(word string) (first, last time.Weekday, ok bool) {
-	from, to, several := strings.Cut(word, "-")
-	if !several {
-		to = from
-	}
-	first, last = -1, -1
-	for i, d := range days {
-		whole := strings.ToLower(time.Weekday(i).String())
-		if from == d || from == whole {
-			first = time.Weekday(i)
-		}
-		if to == d || to == whole {
-			last = time.Weekday(i)
-		}
-	}
-	return first, last, first >= 0 && last >= 0
-}
-
-func (h Hours) validate() error {
+// Validate checks that the days and hours are in range.
+func (h Hours) Validate() error {
 	if h.From < 0 || h.From > 23 || h.To < 0 || h.To > 24 || h.First < 0 || h.First > 6 || h.Last < 0 || h.Last > 6 {
 		return fmt.Errorf("the hours %d-%d are out of range; expected 0 to 24", h.From, h.To)
 	}
@@ -310,7 +224,7 @@ func (h Hours) Holds(now time.Time) bool {
 
 func (h Hours) on(day time.Weekday) bool { return (day-h.First+7)%7 <= (h.Last-h.First+7)%7 }
 
-// String writes them as ParseHours reads them.
+// String writes them as the owner does, such as "mon-fri 19-7".
 func (h Hours) String() string {
 	text := ""
 	switch {

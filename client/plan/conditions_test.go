@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 )
 
@@ -143,11 +144,11 @@ func TestVolume(t *testing.T) {
 func hours(t *testing.T, list ...string) (out []plan.Hours) {
 	t.Helper()
 	for _, text := range list {
-		h, err := plan.ParseHours(text)
+		h, err := settings.ParseHours(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again, err := plan.ParseHours(h.String()); err != nil || again.String() != h.String() {
+		if again, err := settings.ParseHours(h.String()); err != nil || again.String() != h.String() {
 			t.Errorf("%q becomes %q becomes %q, %v", text, h, again, err)
 		}
 		out = append(out, h)
@@ -184,23 +185,8 @@ func TestHours(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", "noon", "mon fri", "25-3", "3-25", "-1-4", "mon-fri 9", "mon 9-17 x", "mon-xyz 1-2"} {
-		if h, err := plan.ParseHours(text); err == nil {
+		if h, err := settings.ParseHours(text); err == nil {
 			t.Errorf("%q was read as %v", text, h)
-		}
-	}
-}
-
-// TestPresets: a machine gets only the conditions that it has a sense for.
-func TestPresets(t *testing.T) {
-	for _, name := range plan.Presets {
-		m := plan.Machine{Cores: 4, Senses: all}
-		r := plan.Rules{}
-		if without, err := r.Preset(name, &m); err != nil || without != 0 || !r.When.Unmetered || r.When.Battery != plan.OnlyMains {
-			t.Errorf("%s: %+v, without %s, %v", name, r.When, without, err)
-		}
-		m.Senses.Known = 0
-		if without, err := r.Preset(name, &m); err != nil || without == 0 || r.When.Needs() != 0 {
-			t.Errorf("%s, for a machine that feels nothing: %+v, without %s, %v", name, r.When, without, err)
 		}
 	}
 }

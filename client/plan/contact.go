@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -316,4 +317,11 @@ func (p *planner) urgent() {
 		return
 	}
 	p.out.Actions = append(p.out.Actions, Action{Kind: Exchange, Reason: because(CodeReporting, "A result's deadline is approaching.")})
+}
+
+func tasksText(n int) string {
+	if n == 1 {
+		return "1 task"
+	}
+	return fmt.Sprintf("%d tasks", n)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/carbon"
 )
@@ -84,16 +85,16 @@ func TestPower(t *testing.T) {
 func TestPowerSettings(t *testing.T) {
 	r := plan.Rules{Cores: 1}
 	for _, s := range [][2]string{{"power_region", "GB-13"}, {"power_source", "gb"}, {"power_below", "200"}, {"power_hours", "6"}, {"solar_meter", "http://10.0.0.2/x  -a.b"}, {"solar_watts", "50"}} {
-		if err := r.Set(s[0], s[1]); err != nil {
+		if err := settings.Set(&r, s[0], s[1]); err != nil {
 			t.Error(err)
 		}
 	}
 	before := r.When.Power
-	if _, err := r.Preset("max", &plan.Machine{Cores: 4}); err != nil || r.When.Power != before || before.Meter != "http://10.0.0.2/x -a.b" {
+	if _, err := settings.Preset(&r, "max", &plan.Machine{Cores: 4}); err != nil || r.When.Power != before || before.Meter != "http://10.0.0.2/x -a.b" {
 		t.Errorf("%+v became %+v, %v", before, r.When.Power, err)
 	}
 	for name, value := range map[string]string{"power_region": "next door", "power_source": "wind", "power_below": "-1", "power_hours": "25", "solar_meter": "[a]", "solar_watts": "much"} {
-		if err := r.Set(name, value); err == nil || r.When.Power != before {
+		if err := settings.Set(&r, name, value); err == nil || r.When.Power != before {
 			t.Errorf("%s=%s is taken: %+v", name, value, r.When.Power)
 		}
 	}

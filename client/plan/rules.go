@@ -310,57 +310,8 @@ func (r *Rules) refuses(a *Attempt, m *Machine) Reason {
 	return Reason{}
 }
 
-// Presets are the names of ready-made limits and conditions, the most careful first.
-var Presets = []string{"quiet", "standard", "max"}
-
 // What holds where the owner says nothing.
 const (
 	UsualGrace  = 3 * time.Minute // that a machine counts as in use after the last key: who reads a page has not left
 	UsualMemory = 1 << 30         // bytes for one task
 )
-
-// Usual are the rules of a machine whose owner has said nothing yet: the standard preset, and no project.
-func Usual(m *Machine) Rules {
-	r := Rules{Memory: UsualMemory}
-	_, _ = r.Preset("standard", m) // there is one of that name
-	return r
-}
-
-// Preset sets ready-made limits and conditions, but for those that the machine lacks senses for, which it returns.
-func (r *Rules) Preset(name string, m *Machine) (without Sense, err error) {
-	var when Conditions
-	cores := max(1, m.Cores/2)
-	switch name {
-	case "quiet": // nobody notices it
-		cores = max(1, m.Cores/4)
-		when = Conditions{HeedUser: true, Battery: OnlyMains, Load: 25, Heat: 75}
-	case "standard":
-		when = Conditions{HeedUser: cores > 1, Battery: OnlyMains, Load: AllLoad, Heat: 90}
-		if when.HeedUser {
-			when.CoresInUse = cores / 2
-		}
-	case "max": // a machine that is there to compute
-		cores = max(1, m.Cores)
-		when = Conditions{Battery: OnlyMains}
-	default:
-		return 0, fmt.Errorf("unknown preset %.40q; the presets are %s", name, strings.Join(Presets, ", "))
-	}
-	when.Grace, when.Unmetered = UsualGrace, true
-	without = when.Needs() &^ m.Senses.Known
-	for sense, off := range map[Sense]func(){
-		SenseUser:    func() { when.HeedUser, when.CoresInUse = false, 0 },
-		SensePower:   func() { when.Battery = 0 },
-		SenseLoad:    func() { when.Load = 0 },
-		SenseHeat:    func() { when.Heat = 0 },
-		SenseNetwork: func() { when.Unmetered = false },
-	} {
-		if without&sense != 0 {
-			off()
-		}
-	}
-	// A preset says nothing of these.
-	when.Programs, when.Hours, when.Volume, when.Power = r.When.Programs, r.When.Hours, r.When.Volume, r.When.Power
-	when.Card = r.When.Card
-	r.Cores, r.When = cores, when
-	return without, nil
-}

@@ -11,7 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
@@ -67,7 +67,7 @@ func Parse(b []byte, zone *time.Location) (*Script, error) {
 
 // days are the lines of some days of the week.
 func days(in *yamlfile.Reader, key, n *yaml.Node) (lines []line) {
-	h, err := plan.ParseHours(key.Value)
+	h, err := settings.ParseHours(key.Value)
 	if err != nil || h.From != 0 || h.To != 24 || strings.ContainsAny(key.Value, "0123456789") {
 		in.Fail(key, "%.40q is not a day or range of days; examples: mon-fri, sat, sat-sun", key.Value)
 		return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 )
 
@@ -46,7 +47,7 @@ func born(seed uint64, n, days, cleanest int) *machine {
 	m.dice = d
 	m.speed = 50 + m.dice.below(150)
 	here := plan.Machine{Cores: m.life.cores, Senses: plan.Senses{Known: plan.AllSenses}}
-	if _, err := m.rules.Preset(plan.Presets[m.dice.below(len(plan.Presets))], &here); err != nil {
+	if _, err := settings.Preset(&m.rules, settings.Presets[m.dice.below(len(settings.Presets))], &here); err != nil {
 		panic(err) // it is one of plan's own
 	}
 	if m.dice.chance(20) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/diary"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -89,19 +90,19 @@ type Cluster struct {
 
 // Rules are what the owner allows.
 type Rules struct {
-	All         bool           `json:"all"` // every project
-	Projects    []string       `json:"projects"`
-	Native      []string       `json:"native,omitempty"`
-	Weights     map[string]int `json:"weights,omitempty"` // parts of the work, by project; 1 where nothing is said
-	Settings    []plan.Setting `json:"settings"`          // limits and conditions
-	Presets     []Preset       `json:"presets"`
-	Missing     string         `json:"missing,omitempty"` // what these settings depend on and this machine cannot tell: nothing runs
-	Unfelt      string         `json:"unfelt,omitempty"`  // what this machine cannot tell, so that no condition can depend on it
-	Paused      bool           `json:"paused"`
-	PausedUntil *time.Time     `json:"paused_until,omitempty"`
-	Finishing   bool           `json:"finishing"`
-	Partners    bool           `json:"partners"`         // the machine also computes for its clusters' partners
-	Denied      []string       `json:"denied,omitempty"` // projects of partners
+	All         bool               `json:"all"` // every project
+	Projects    []string           `json:"projects"`
+	Native      []string           `json:"native,omitempty"`
+	Weights     map[string]int     `json:"weights,omitempty"` // parts of the work, by project; 1 where nothing is said
+	Settings    []settings.Setting `json:"settings"`          // limits and conditions
+	Presets     []Preset           `json:"presets"`
+	Missing     string             `json:"missing,omitempty"` // what these settings depend on and this machine cannot tell: nothing runs
+	Unfelt      string             `json:"unfelt,omitempty"`  // what this machine cannot tell, so that no condition can depend on it
+	Paused      bool               `json:"paused"`
+	PausedUntil *time.Time         `json:"paused_until,omitempty"`
+	Finishing   bool               `json:"finishing"`
+	Partners    bool               `json:"partners"`         // the machine also computes for its clusters' partners
+	Denied      []string           `json:"denied,omitempty"` // projects of partners
 }
 
 type Preset struct {
@@ -289,12 +290,12 @@ func (c *Change) Apply(r plan.Rules, m *plan.Machine) (plan.Rules, error) {
 		r.Finishing = *c.Finishing
 	}
 	if c.Preset != "" {
-		if _, err := r.Preset(c.Preset, m); err != nil {
+		if _, err := settings.Preset(&r, c.Preset, m); err != nil {
 			return r, err
 		}
 	}
 	for _, s := range c.Set {
-		if err := r.Choose(s.Name, s.Value); err != nil {
+		if err := settings.Choose(&r, s.Name, s.Value); err != nil {
 			return r, err
 		}
 		if s.Name == "hours" && len(r.When.Hours) > 0 && m.Senses.Known&plan.SenseClock == 0 {

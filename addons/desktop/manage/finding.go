@@ -15,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/partners"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -51,7 +52,7 @@ func WithFinder(ctx context.Context, dir, account string, plainHTTP bool, use fu
 	}}
 	c.Config.Rules, err = rules.Load(c.Rules, &c.Here)
 	if rules.Missing(err) {
-		c.Config.Rules = plan.Usual(&c.Here)
+		c.Config.Rules = settings.Usual(&c.Here)
 	} else if err != nil {
 		return false, err
 	}

@@ -7,13 +7,13 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
-	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/internal/remote"
 )
 
 func TestJoinFlagIsRefusedAfterLeaving(t *testing.T) {
 	dir, here := t.TempDir(), machine.Here()
-	left := plan.Usual(here)
+	left := settings.Usual(here)
 	left.Left = true
 	err := rules.Save(manage.RulesFile(dir), left, here)
 	if err != nil {

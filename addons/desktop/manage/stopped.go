@@ -9,6 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/journal"
@@ -31,7 +32,7 @@ func AskStopped(dir string, change *control.Change, checkNew func(dir string) er
 		if change == nil || len(change.Set)+len(change.Allow)+len(change.AllowNative)+len(change.Preset) == 0 && change.Partners == nil {
 			return s, NoClient(dir)
 		}
-		r, err = plan.Usual(here), checkNew(dir)
+		r, err = settings.Usual(here), checkNew(dir)
 	}
 	if err == nil && change != nil {
 		change.KnownPartners = Saved(dir, r).Partners

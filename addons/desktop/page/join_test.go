@@ -18,6 +18,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/diary"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/journal"
@@ -65,7 +66,7 @@ func (l *lab) RoundTrip(r *http.Request) (*http.Response, error) {
 func (l *lab) client(dir string) (*steer.Client, error) {
 	history, err := diary.Open(filepath.Join(dir, diary.FileName))
 	c := &steer.Client{Setup: true, Rules: filepath.Join(dir, "rules.yaml"), Here: here, Diary: history, Config: client.Config{
-		Dir: dir, Rules: plan.Usual(&here), Transport: l, PlainHTTP: !l.strict, Sandbox: sandbox.Runner{},
+		Dir: dir, Rules: settings.Usual(&here), Transport: l, PlainHTTP: !l.strict, Sandbox: sandbox.Runner{},
 		Random: remote.NewRandom(), Logger: slog.New(slog.DiscardHandler), Observe: func(client.Event) {},
 		Feel: func(time.Time, *plan.Conditions) plan.Senses { return here.Senses },
 	}}

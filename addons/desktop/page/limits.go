@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
-	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 )
 
 // field is how the page offers a setting: as a switch, as a list of choices, or else as text.
@@ -119,7 +119,7 @@ type limitData struct {
 	Groups []group
 }
 
-func valuesOf(settings []plan.Setting) map[string]string {
+func valuesOf(settings []settings.Setting) map[string]string {
 	values := map[string]string{}
 	for _, s := range settings {
 		values[s.Name] = s.Value
@@ -152,7 +152,7 @@ func (s *Page) limits(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c, now := control.Change{}, valuesOf(s.Machine.Status().Rules.Settings)
-	for _, name := range plan.SettingNames() {
+	for _, name := range settings.Names() {
 		// A switch that is off sends nothing, so a hidden "no" comes before each.
 		if sent := r.PostForm[name]; len(sent) > 0 && sent[len(sent)-1] != now[name] {
 			c.Set = append(c.Set, control.Setting{Name: name, Value: sent[len(sent)-1]})

@@ -17,6 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/diary"
 	"github.com/sheafgrid/sheaf/addons/desktop/page"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/addons/desktop/tray"
 	"github.com/sheafgrid/sheaf/client/plan"
 )
@@ -31,7 +32,7 @@ func (m *machine) Status() control.Status {
 		{Project: "primes", App: "count", Index: 1234, Runs: true, Code: plan.CodeComputing, Text: "It runs.", Seconds: 90, Done: 0.4, Left: new(135.0)},
 		{Project: "digits", App: "train", Index: 2, Code: plan.CodeWaiting, Text: "It is ready and waits for a free core."},
 	}}
-	s.Rules.All, s.Rules.Projects, s.Rules.Paused, s.Rules.Finishing, s.Rules.Settings = m.rules.AllowAll, m.rules.Allow, m.rules.Paused, m.rules.Finishing, m.rules.Settings()
+	s.Rules.All, s.Rules.Projects, s.Rules.Paused, s.Rules.Finishing, s.Rules.Settings = m.rules.AllowAll, m.rules.Allow, m.rules.Paused, m.rules.Finishing, settings.Of(&m.rules)
 	return s
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/diary"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/protocol"
 )
@@ -27,13 +28,13 @@ func TestEverySettingIsOffered(t *testing.T) {
 			}
 			for _, value := range values {
 				var r plan.Rules
-				if err := r.Choose(f.Name, value); err != nil || valuesOf(r.Settings())[f.Name] != value {
-					t.Errorf("%s=%s gives %q, %v", f.Name, value, valuesOf(r.Settings())[f.Name], err)
+				if err := settings.Choose(&r, f.Name, value); err != nil || valuesOf(settings.Of(&r))[f.Name] != value {
+					t.Errorf("%s=%s gives %q, %v", f.Name, value, valuesOf(settings.Of(&r))[f.Name], err)
 				}
 			}
 		}
 	}
-	if slices.Sort(names); !slices.Equal(names, slices.Sorted(slices.Values(plan.SettingNames()))) {
+	if slices.Sort(names); !slices.Equal(names, slices.Sorted(slices.Values(settings.Names()))) {
 		t.Errorf("the form has %v", names)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 )
 
@@ -15,7 +16,7 @@ import (
 func TestOwnersWordsStay(t *testing.T) {
 	set := func(name, value string) func(*plan.Rules) {
 		return func(r *plan.Rules) {
-			if err := r.Set(name, value); err != nil {
+			if err := settings.Set(r, name, value); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -148,7 +149,7 @@ func FuzzSave(f *testing.F) {
 	f.Add([]byte("region: DE\r\nweights: {}\r\n"), "region", "")
 	f.Fuzz(func(t *testing.T, b []byte, name, value string) {
 		r, err := rules.Parse(b, here)
-		if err != nil || r.Set(name, value) != nil {
+		if err != nil || settings.Set(&r, name, value) != nil {
 			return
 		}
 		path := filepath.Join(t.TempDir(), rules.FileName)

@@ -14,12 +14,14 @@ import (
 	"strings"
 	"time"
 
+	"go.yaml.in/yaml/v3"
+
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/task"
-	"go.yaml.in/yaml/v3"
 )
 
 const (
@@ -81,11 +83,11 @@ func Save(path string, r plan.Rules, m *plan.Machine) error {
 
 // Parse reads a file for a machine. What it leaves out is as for a new client, and no project is allowed.
 func Parse(b []byte, m *plan.Machine) (plan.Rules, error) {
-	r := plan.Usual(m)
+	r := settings.Usual(m)
 	in := yamlfile.Reader{What: "machine's rules", Most: maxFile}
 	if n := in.Document(b); n != nil {
 		k := keys(&in, n)
-		for _, s := range r.Settings() {
+		for _, s := range settings.Of(&r) {
 			set(&in, &r, s, k[s.Name])
 		}
 		if older(k["others_percent"]) && r.When.Load == 0 {
@@ -111,10 +113,10 @@ const olderRemark = "# of the processors that other programs may take; above, no
 func older(n *yaml.Node) bool { return n != nil && n.LineComment == olderRemark }
 
 func keys(in *yamlfile.Reader, n *yaml.Node) map[string]*yaml.Node {
-	return in.Keys("", n, slices.Concat([]string{"projects", "native", "weights", "paused", "finishing", "weight", "clusters", "partners", "partner_choices"}, plan.SettingNames())...)
+	return in.Keys("", n, slices.Concat([]string{"projects", "native", "weights", "paused", "finishing", "weight", "clusters", "partners", "partner_choices"}, settings.Names())...)
 }
 
-func set(in *yamlfile.Reader, r *plan.Rules, s plan.Setting, n *yaml.Node) {
+func set(in *yamlfile.Reader, r *plan.Rules, s settings.Setting, n *yaml.Node) {
 	switch {
 	case n == nil:
 		return
@@ -130,7 +132,7 @@ func set(in *yamlfile.Reader, r *plan.Rules, s plan.Setting, n *yaml.Node) {
 		in.Wrong(s.Name, n, s.About)
 		return
 	}
-	if err := r.Set(s.Name, s.Value); err != nil {
+	if err := settings.Set(r, s.Name, s.Value); err != nil {
 		in.Fail(n, "%v", err)
 	}
 }
@@ -292,7 +294,7 @@ func entries(r *plan.Rules) (all []entry) {
 	add("native", "["+strings.Join(r.Native, ", ")+"]", "allowed projects that may also run native programs", named(r.Native)...)
 	add("weights", weightsText(r.Weights), "each project's relative share of the work; equal by default", weighed(r.Weights)...)
 	all[len(all)-1].example, all[len(all)-1].none = weightsExample, "{}"
-	for _, s := range r.Settings() {
+	for _, s := range settings.Of(r) {
 		var items []item
 		if s.List && s.Value != "" {
 			words := quoted(strings.Split(s.Value, ", "))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 )
 
@@ -18,7 +19,7 @@ var here = &plan.Machine{Cores: 4, Senses: plan.Senses{Known: plan.AllSenses}}
 
 // TestWhatIsLeftOutIsSafe: a file without a line means what the standard preset says, and no project.
 func TestWhatIsLeftOutIsSafe(t *testing.T) {
-	usual := plan.Usual(here)
+	usual := settings.Usual(here)
 	if usual.Cores != 2 || usual.Memory != 1<<30 || usual.When.Battery != plan.OnlyMains || usual.When.CoresInUse != 1 || !usual.When.Unmetered || usual.AllowAll {
 		t.Fatalf("a new client has %+v", usual)
 	}
@@ -78,7 +79,7 @@ func TestRulesComeBackAsTheyWere(t *testing.T) {
 
 // Older clients reject a file that has the key, even with the value no.
 func TestKeepAwakeIsWrittenOnlyWhileOn(t *testing.T) {
-	path, r := filepath.Join(t.TempDir(), rules.FileName), plan.Usual(here)
+	path, r := filepath.Join(t.TempDir(), rules.FileName), settings.Usual(here)
 	for _, on := range []bool{false, true, false, true} {
 		r.KeepAwake = on
 		if err := rules.Save(path, r, here); err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/diary"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -92,7 +93,7 @@ func View(r plan.Rules, m *plan.Machine) control.Rules {
 		}
 	}
 	v := control.Rules{
-		All: r.AllowAll, Projects: projects, Native: native, Weights: weights, Settings: r.Settings(), Unfelt: (plan.AllSenses &^ m.Senses.Known).String(),
+		All: r.AllowAll, Projects: projects, Native: native, Weights: weights, Settings: settings.Of(&r), Unfelt: (plan.AllSenses &^ m.Senses.Known).String(),
 		Paused: r.Paused, Finishing: r.Finishing, Missing: r.When.Missing(m.Senses.Known).String(),
 	}
 	v.Partners = r.Partners.On
@@ -104,10 +105,10 @@ func View(r plan.Rules, m *plan.Machine) control.Rules {
 			v.Denied = append(v.Denied, control.Full(p, choice.Address))
 		}
 	}
-	for _, name := range plan.Presets {
+	for _, name := range settings.Presets {
 		p := r
-		if _, err := p.Preset(name, m); err == nil {
-			v.Presets = append(v.Presets, control.Preset{Name: name, About: p.About(), Holds: slices.Equal(p.Settings(), r.Settings())})
+		if _, err := settings.Preset(&p, name, m); err == nil {
+			v.Presets = append(v.Presets, control.Preset{Name: name, About: settings.Describe(&p), Holds: slices.Equal(settings.Of(&p), settings.Of(&r))})
 		}
 	}
 	switch {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/examples"
 )
 
@@ -52,7 +52,7 @@ func Complete(command *kong.Node, words []string) (candidates []string) {
 	case "sheaf example":
 		candidates = examples.Names()
 	case "sheaf client set":
-		candidates = plan.SettingNames()
+		candidates = settings.Names()
 	}
 	if partial != "" {
 		for _, f := range flagsOf(command) {

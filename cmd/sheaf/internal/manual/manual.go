@@ -10,6 +10,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 )
 
@@ -53,13 +54,13 @@ func listsOf(n *kong.Node) []list {
 	}
 	lists := []list{{"Commands", commands}, {"Options", options}}
 	if n.Parent == nil {
-		lists = append(lists, list{"Settings of sheaf client set", settings()}, list{"Environment", environment(n)})
+		lists = append(lists, list{"Settings of sheaf client set", settingEntries()}, list{"Environment", environment(n)})
 	}
 	return slices.DeleteFunc(lists, func(l list) bool { return len(l.entries) == 0 })
 }
 
-func settings() (entries []entry) {
-	for _, s := range new(plan.Rules).Settings() {
+func settingEntries() (entries []entry) {
+	for _, s := range settings.Of(new(plan.Rules)) {
 		entries = append(entries, entry{s.Name, s.About})
 	}
 	return entries

@@ -1,6 +1,4 @@
-//go:build !js
-
-package plan
+package settings
 
 import (
 	"cmp"
@@ -8,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
@@ -15,13 +14,13 @@ import (
 var cardFields = []field{
 	{
 		"gpu", "yes or no: whether tasks may multiply matrices on the GPU; always: even when that is slower",
-		func(r *Rules) string {
+		func(r *plan.Rules) string {
 			if r.When.Card.Always {
 				return "always"
 			}
 			return yesOrNo(r.When.Card.Allowed)
 		},
-		func(r *Rules, v string) error {
+		func(r *plan.Rules, v string) error {
 			yes, known := quantity.Yes(v)
 			always := strings.EqualFold(v, "always")
 			if !known && !always {
@@ -31,26 +30,26 @@ var cardFields = []field{
 			return nil
 		},
 	},
-	choice("gpu_in_use", "yes or no: whether to use the GPU while the machine is in use", func(r *Rules) *bool { return &r.When.Card.InUse }),
-	choice("gpu_on_battery", "yes or no: whether to use the GPU on battery", func(r *Rules) *bool { return &r.When.Card.OnBattery }),
+	choice("gpu_in_use", "yes or no: whether to use the GPU while the machine is in use", func(r *plan.Rules) *bool { return &r.When.Card.InUse }),
+	choice("gpu_on_battery", "yes or no: whether to use the GPU on battery", func(r *plan.Rules) *bool { return &r.When.Card.OnBattery }),
 	{
 		"gpu_celsius", "GPU temperature at which tasks fall back to the CPU",
-		func(r *Rules) string {
-			if r.When.Card.Heat == AnyHeat {
+		func(r *plan.Rules) string {
+			if r.When.Card.Heat == plan.AnyHeat {
 				return anyValue
 			}
-			return strconv.Itoa(cmp.Or(r.When.Card.Heat, UsualCardHeat))
+			return strconv.Itoa(cmp.Or(r.When.Card.Heat, plan.UsualCardHeat))
 		},
-		func(r *Rules, v string) error {
+		func(r *plan.Rules, v string) error {
 			heat := &r.When.Card.Heat
 			switch err := whole(v, anyValue, "°C", heat); {
 			case err != nil:
 				return err
 			case strings.EqualFold(quantity.Plain(v), anyValue):
-				*heat = AnyHeat
+				*heat = plan.AnyHeat
 			case *heat <= 0:
 				return errors.New("expected 30 to 120, or any")
-			case *heat == UsualCardHeat:
+			case *heat == plan.UsualCardHeat:
 				*heat = 0
 			}
 			return nil
@@ -58,8 +57,8 @@ var cardFields = []field{
 	},
 }
 
-func choice(name, about string, of func(r *Rules) *bool) field {
-	return field{name, about, func(r *Rules) string { return yesOrNo(*of(r)) }, func(r *Rules, v string) error {
+func choice(name, about string, of func(r *plan.Rules) *bool) field {
+	return field{name, about, func(r *plan.Rules) string { return yesOrNo(*of(r)) }, func(r *plan.Rules, v string) error {
 		yes, known := yesOrAny(v)
 		if !known {
 			return errors.New("expected yes or no")

@@ -1,9 +1,10 @@
-package plan_test
+package settings_test
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 )
 
@@ -35,11 +36,11 @@ func TestSettingsAsPeopleTypeThem(t *testing.T) {
 		{"hours", "Monday - Friday 19:00\u20137:00", "mon-fri 19-7"},
 	} {
 		r := plan.Rules{Cores: 1, Memory: 1 << 30}
-		if err := r.Set(c.name, c.typed); err != nil {
+		if err := settings.Set(&r, c.name, c.typed); err != nil {
 			t.Errorf("%s: %q is refused: %v", c.name, c.typed, err)
 			continue
 		}
-		for _, s := range r.Settings() {
+		for _, s := range settings.Of(&r) {
 			if s.Name == c.name && s.Value != c.want {
 				t.Errorf("%s: %q is read as %q, want %q", c.name, c.typed, s.Value, c.want)
 			}
@@ -60,8 +61,23 @@ func TestSettingsAsPeopleTypeThem(t *testing.T) {
 		{"unless_running", "a/b", "invalid program name"},
 	} {
 		r := plan.Rules{Cores: 1, Memory: 1 << 30}
-		if err := r.Set(c.name, c.typed); err == nil || !strings.Contains(err.Error(), c.want) {
+		if err := settings.Set(&r, c.name, c.typed); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %q: got %v, want %q", c.name, c.typed, err, c.want)
+		}
+	}
+}
+
+// TestPresets: a machine gets only the conditions that it has a sense for.
+func TestPresets(t *testing.T) {
+	for _, name := range settings.Presets {
+		m := plan.Machine{Cores: 4, Senses: plan.Senses{Known: plan.AllSenses}}
+		r := plan.Rules{}
+		if without, err := settings.Preset(&r, name, &m); err != nil || without != 0 || !r.When.Unmetered || r.When.Battery != plan.OnlyMains {
+			t.Errorf("%s: %+v, without %s, %v", name, r.When, without, err)
+		}
+		m.Senses.Known = 0
+		if without, err := settings.Preset(&r, name, &m); err != nil || without == 0 || r.When.Needs() != 0 {
+			t.Errorf("%s, for a machine that feels nothing: %+v, without %s, %v", name, r.When, without, err)
 		}
 	}
 }

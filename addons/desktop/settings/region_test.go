@@ -1,8 +1,9 @@
-package plan_test
+package settings_test
 
 import (
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 )
 
@@ -18,12 +19,12 @@ func TestPowerIsThatOfTheRegion(t *testing.T) {
 		{"power_region", "", "", ""},
 		{"power_region", "GB", "", "GB"},
 	} {
-		if err := r.Set(c.name, c.value); err != nil || string(r.Region) != c.region || r.When.Power.Region != c.power {
+		if err := settings.Set(&r, c.name, c.value); err != nil || string(r.Region) != c.region || r.When.Power.Region != c.power {
 			t.Errorf("%s=%s: region %q, power %q, %v; want %q and %q", c.name, c.value, r.Region, r.When.Power.Region, err, c.region, c.power)
 		}
 	}
 	for _, odd := range []string{"Germany", "UK", "10.0.0.1", "DE-BY-MUC-1"} {
-		if r.Set("region", odd) == nil {
+		if settings.Set(&r, "region", odd) == nil {
 			t.Errorf("%s counts as a region", odd)
 		}
 	}

@@ -1,8 +1,6 @@
-//go:build !js
-
-// Nobody types a setting in a tab.
-
-package plan
+// Package settings translates between plan.Rules and the names, values and presets that a machine's owner uses in
+// commands, in the rules file and on the client's page. It does no I/O.
+package settings
 
 import (
 	"cmp"
@@ -14,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -33,17 +32,17 @@ const anyValue = "any" // sets no limit
 // field ties a setting to what it means.
 type field struct {
 	name, about string
-	get         func(r *Rules) string
-	set         func(r *Rules, value string) error
+	get         func(r *plan.Rules) string
+	set         func(r *plan.Rules, value string) error
 }
 
-func limit(name, about, unit string, of func(r *Rules) *int) field {
-	return field{name, about, func(r *Rules) string {
+func limit(name, about, unit string, of func(r *plan.Rules) *int) field {
+	return field{name, about, func(r *plan.Rules) string {
 		if n := *of(r); n != 0 {
 			return strconv.Itoa(n)
 		}
 		return anyValue
-	}, func(r *Rules, v string) error { return whole(v, anyValue, unit, of(r)) }}
+	}, func(r *plan.Rules, v string) error { return whole(v, anyValue, unit, of(r)) }}
 }
 
 var lists = []string{"unless_running", "hours"}
@@ -53,13 +52,13 @@ var fields = slices.Concat(taskFields, cardFields)
 var taskFields = []field{
 	{
 		"cores", "tasks that may run at once",
-		func(r *Rules) string { return strconv.Itoa(r.Cores) },
-		func(r *Rules, v string) error { return whole(v, "", "", &r.Cores) },
+		func(r *plan.Rules) string { return strconv.Itoa(r.Cores) },
+		func(r *plan.Rules, v string) error { return whole(v, "", "", &r.Cores) },
 	},
 	{
 		"cpu_percent", "percent of the time that a task runs; lower values keep fans quiet",
-		func(r *Rules) string { return strconv.Itoa(cmp.Or(r.Share, 100)) },
-		func(r *Rules, v string) error {
+		func(r *plan.Rules) string { return strconv.Itoa(cmp.Or(r.Share, 100)) },
+		func(r *plan.Rules, v string) error {
 			if err := whole(v, "", "%", &r.Share); err != nil || r.Share < 1 {
 				return errors.New("expected a whole number from 1 to 100")
 			}
@@ -71,15 +70,15 @@ var taskFields = []field{
 	},
 	{
 		"memory_mib", "memory that one task may use",
-		func(r *Rules) string { return strconv.FormatUint(r.Memory>>20, 10) },
-		func(r *Rules, v string) error { return mebibytes(v, 0, &r.Memory) },
+		func(r *plan.Rules) string { return strconv.FormatUint(r.Memory>>20, 10) },
+		func(r *plan.Rules, v string) error { return mebibytes(v, 0, &r.Memory) },
 	},
 	{
 		"disk_mib", "disk space for programs, inputs, checkpoints and results",
-		func(r *Rules) string { return strconv.FormatUint(r.Room()>>20, 10) },
-		func(r *Rules, v string) error {
+		func(r *plan.Rules) string { return strconv.FormatUint(r.Room()>>20, 10) },
+		func(r *plan.Rules, v string) error {
 			err := mebibytes(v, leastDisk, &r.Disk)
-			if r.Disk == DefaultDisk {
+			if r.Disk == plan.DefaultDisk {
 				r.Disk = 0
 			}
 			return err
@@ -87,30 +86,30 @@ var taskFields = []field{
 	},
 	{
 		"cores_in_use", "tasks at once while the machine is in use",
-		func(r *Rules) string {
+		func(r *plan.Rules) string {
 			if !r.When.HeedUser {
 				return anyValue
 			}
 			return strconv.Itoa(r.When.CoresInUse)
 		},
-		func(r *Rules, v string) error {
+		func(r *plan.Rules, v string) error {
 			r.When.HeedUser, r.When.CoresInUse = !strings.EqualFold(v, anyValue), 0
 			if r.When.HeedUser && r.When.Grace == 0 {
-				r.When.Grace = UsualGrace // else it would never count as in use
+				r.When.Grace = plan.UsualGrace // else it would never count as in use
 			}
 			return whole(v, anyValue, "", &r.When.CoresInUse)
 		},
 	},
 	{
 		"in_use_for", "how long the machine counts as in use after the last input or video",
-		func(r *Rules) string {
+		func(r *plan.Rules) string {
 			text := strings.Replace(r.When.Grace.String(), "m0s", "m", 1) // 3m, not 3m0s
 			if short, ok := strings.CutSuffix(text, "h0m"); ok {
 				return short + "h"
 			}
 			return text
 		},
-		func(r *Rules, v string) (err error) {
+		func(r *plan.Rules, v string) (err error) {
 			if r.When.Grace, err = quantity.Duration(v); err != nil && !errors.As(err, new(quantity.Question)) {
 				err = errors.New("expected a duration such as 3m")
 			}
@@ -119,18 +118,18 @@ var taskFields = []field{
 	},
 	{
 		"on_battery", "yes, no, or the charge in percent below which tasks stop",
-		func(r *Rules) string {
+		func(r *plan.Rules) string {
 			switch r.When.Battery {
 			case 0:
 				return "yes"
-			case OnlyMains:
+			case plan.OnlyMains:
 				return "no"
 			}
 			return strconv.Itoa(r.When.Battery)
 		},
-		func(r *Rules, v string) error {
+		func(r *plan.Rules, v string) error {
 			if yes, known := yesOrAny(v); known {
-				r.When.Battery = OnlyMains
+				r.When.Battery = plan.OnlyMains
 				if yes {
 					r.When.Battery = 0
 				}
@@ -144,8 +143,8 @@ var taskFields = []field{
 	},
 	{
 		"keep_awake", "yes or no: whether to prevent sleep while computing on mains power",
-		func(r *Rules) string { return yesOrNo(r.KeepAwake) },
-		func(r *Rules, v string) error {
+		func(r *plan.Rules) string { return yesOrNo(r.KeepAwake) },
+		func(r *plan.Rules, v string) error {
 			yes, known := quantity.Yes(v)
 			if !known {
 				return errors.New("expected yes or no")
@@ -156,8 +155,8 @@ var taskFields = []field{
 	},
 	{
 		"metered", "yes or no: whether to use metered networks",
-		func(r *Rules) string { return yesOrNo(!r.When.Unmetered) },
-		func(r *Rules, v string) error {
+		func(r *plan.Rules) string { return yesOrNo(!r.When.Unmetered) },
+		func(r *plan.Rules, v string) error {
 			yes, known := yesOrAny(v)
 			if !known {
 				return errors.New("expected yes or no")
@@ -166,18 +165,18 @@ var taskFields = []field{
 			return nil
 		},
 	},
-	limit("network_mib_per_day", "daily transfer limit; once reached, transfers and new work wait until tomorrow", "MiB", func(r *Rules) *int { return &r.When.Volume }),
-	limit("others_percent", "percent of the CPU that other programs may use before tasks pause; any: tasks never yield", "%", func(r *Rules) *int { return &r.When.Load }),
-	limit("celsius", "CPU temperature at which tasks pause", "°C", func(r *Rules) *int { return &r.When.Heat }),
+	limit("network_mib_per_day", "daily transfer limit; once reached, transfers and new work wait until tomorrow", "MiB", func(r *plan.Rules) *int { return &r.When.Volume }),
+	limit("others_percent", "percent of the CPU that other programs may use before tasks pause; any: tasks never yield", "%", func(r *plan.Rules) *int { return &r.When.Load }),
+	limit("celsius", "CPU temperature at which tasks pause", "°C", func(r *plan.Rules) *int { return &r.When.Heat }),
 	{
 		"unless_running", "programs that pause all tasks while they run, such as [blender]",
-		func(r *Rules) string { return strings.Join(r.When.Programs, ", ") },
-		func(r *Rules, v string) error { r.When.Programs = list(v); return nil },
+		func(r *plan.Rules) string { return strings.Join(r.When.Programs, ", ") },
+		func(r *plan.Rules, v string) error { r.When.Programs = list(v); return nil },
 	},
 	{
 		"hours", "when tasks may run, such as [mon-fri 19-7, sat-sun]; empty: always",
-		func(r *Rules) string { return HoursText(r.When.Hours) },
-		func(r *Rules, v string) error {
+		func(r *plan.Rules) string { return plan.HoursText(r.When.Hours) },
+		func(r *plan.Rules, v string) error {
 			r.When.Hours = nil
 			for _, text := range list(v) {
 				h, err := ParseHours(text)
@@ -191,8 +190,8 @@ var taskFields = []field{
 	},
 	{
 		"region", "this machine's country or subdivision, such as DE or DE-BY; visible to coordinators",
-		func(r *Rules) string { return string(r.Region) },
-		func(r *Rules, v string) error {
+		func(r *plan.Rules) string { return string(r.Region) },
+		func(r *plan.Rules, v string) error {
 			region := task.Region(strings.ToUpper(v))
 			if r.When.Power.Region == string(r.Region) {
 				r.When.Power.Region = string(region) // until its owner names another place for power
@@ -203,52 +202,55 @@ var taskFields = []field{
 	},
 	{
 		"cache", "URL of a cache in your network, which downloads try first",
-		func(r *Rules) string { return r.Cache },
-		func(r *Rules, v string) (err error) { r.Cache, err = cacheURL(v); return err },
+		func(r *plan.Rules) string { return r.Cache },
+		func(r *plan.Rules, v string) (err error) { r.Cache, err = cacheURL(v); return err },
 	},
 	{
 		"power_region", "your country or grid zone for carbon intensity, if different from region",
-		func(r *Rules) string { return r.When.Power.Region },
-		func(r *Rules, v string) error { r.When.Power.Region = v; return carbon.CheckPlace(v) },
+		func(r *plan.Rules) string { return r.When.Power.Region },
+		func(r *plan.Rules, v string) error { r.When.Power.Region = v; return carbon.CheckPlace(v) },
 	},
 	{
 		"power_source", "source of carbon intensity data: gb, electricitymaps, watttime, or sdk with a file",
-		func(r *Rules) string { return r.When.Power.Source.String() },
-		func(r *Rules, v string) (err error) { r.When.Power.Source, err = carbon.ParseSource(v); return err },
+		func(r *plan.Rules) string { return r.When.Power.Source.String() },
+		func(r *plan.Rules, v string) (err error) {
+			r.When.Power.Source, err = carbon.ParseSource(v)
+			return err
+		},
 	},
-	limit("power_below", "grams of CO2e per kWh; tasks run only below this carbon intensity", "g", func(r *Rules) *int { return &r.When.Power.Below }),
-	limit("power_hours", "hours per day that tasks run; the hours with the cleanest power are used", "", func(r *Rules) *int { return &r.When.Power.Hours }),
+	limit("power_below", "grams of CO2e per kWh; tasks run only below this carbon intensity", "g", func(r *plan.Rules) *int { return &r.When.Power.Below }),
+	limit("power_hours", "hours per day that tasks run; the hours with the cleanest power are used", "", func(r *plan.Rules) *int { return &r.When.Power.Hours }),
 	{
 		"solar_meter", "where to read your solar surplus in watts: a file, or http://… on your network, and a field name",
-		func(r *Rules) string { return r.When.Power.Meter },
-		func(r *Rules, v string) error {
+		func(r *plan.Rules) string { return r.When.Power.Meter },
+		func(r *plan.Rules, v string) error {
 			r.When.Power.Meter = strings.Join(strings.Fields(v), " ")
 			return carbon.CheckAddress(v)
 		},
 	},
-	limit("solar_watts", "solar surplus above which tasks start; they run until the surplus is gone", "W", func(r *Rules) *int { return &r.When.Power.Surplus }),
+	limit("solar_watts", "solar surplus above which tasks start; they run until the surplus is gone", "W", func(r *plan.Rules) *int { return &r.When.Power.Surplus }),
 }
 
-// SettingNames are those that Set knows.
-func SettingNames() (names []string) {
+// Names lists the settings.
+func Names() (names []string) {
 	for _, f := range fields {
 		names = append(names, f.name)
 	}
 	return names
 }
 
-// Settings are all limits and conditions.
-func (r *Rules) Settings() (all []Setting) {
+// Of returns every setting with its value in r.
+func Of(r *plan.Rules) (all []Setting) {
 	for _, f := range fields {
 		all = append(all, Setting{f.name, f.get(r), f.about, slices.Contains(lists, f.name)})
 	}
 	return all
 }
 
-// Choose is Set for somebody who types it now: only "any" means any. In files of earlier programs 0 does, too.
-func (r *Rules) Choose(name, value string) error {
+// Choose is like Set, but accepts only "any" for no limit. Set also accepts 0, which older rules files contain.
+func Choose(r *plan.Rules, name, value string) error {
 	changed := *r
-	if err := changed.Set(name, value); err != nil {
+	if err := Set(&changed, name, value); err != nil {
 		return err
 	}
 	for _, f := range fields {
@@ -260,11 +262,11 @@ func (r *Rules) Choose(name, value string) error {
 	return nil
 }
 
-// Set changes one of them. What it refuses leaves the rules as they were.
-func (r *Rules) Set(name, value string) error {
+// Set changes one setting. After an error, r is unchanged.
+func Set(r *plan.Rules, name, value string) error {
 	i := slices.IndexFunc(fields, func(f field) bool { return f.name == name })
 	if i < 0 {
-		return fmt.Errorf("unknown setting %.40q; the settings are %s", name, strings.Join(SettingNames(), ", "))
+		return fmt.Errorf("unknown setting %.40q; the settings are %s", name, strings.Join(Names(), ", "))
 	}
 	changed := *r
 	err := fields[i].set(&changed, strings.TrimSpace(value))
