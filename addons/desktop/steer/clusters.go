@@ -62,7 +62,8 @@ func (c *Client) Open() (err error) {
 			return feel(now, when)
 		}
 	}
-	c.memberships, err = LoadMemberships(c.Config.Dir)
+	c.memberships.dir = c.Config.Dir
+	c.memberships.all, err = LoadMemberships(c.Config.Dir)
 	if err != nil {
 		return err
 	}
@@ -133,7 +134,7 @@ func (c *Client) open(k *cluster) error {
 	if err != nil {
 		return err
 	}
-	cfg.FoundIn = c.membership(k.id).FoundIn
+	cfg.FoundIn = c.memberships.of(k.id).FoundIn
 	k.watch = &listWatch{changed: make(chan struct{}, 1)}
 	cfg.Observe, cfg.PartnersChanged = c.observer(k.name), k.watch.announce
 	cfg.Part = c.cores.Join(c.rules.WeightOf(k.id), k.owed)

@@ -32,7 +32,7 @@ func (c *Client) closerOf(m member) closer {
 		return closer{}
 	}
 	list := c.ListOf(m.agent.Status().Cluster)
-	return closer{m, list, c.membership(m.id).Closing(list, m.agent.Addresses()[0])}
+	return closer{m, list, c.memberships.of(m.id).Closing(list, m.agent.Addresses()[0])}
 }
 
 // key returns the name by which a control.Change refers to the cluster.
@@ -69,7 +69,7 @@ func (c *Client) Follow(ctx context.Context, q control.Follow) (*control.Success
 	switch {
 	case q.Decline:
 		s.Declined = true
-		return s, c.editMembership(old.id, func(m *Membership) { m.Declined = s.Token })
+		return s, c.memberships.edit(old.id, func(m *Membership) { m.Declined = s.Token })
 	case q.Accept != "" && q.Accept != s.Token:
 		return nil, errors.New("the cluster has named a different successor in the meantime; review the new notice")
 	case s.Move:
@@ -164,7 +164,7 @@ func (c *Client) move(ctx context.Context, q control.Follow, old closer, to dire
 		old.noteFormer(m)
 	}
 	if old.id.IsZero() { // the rules have no address for the first cluster
-		err = c.editMembership(old.id, edit)
+		err = c.memberships.edit(old.id, edit)
 	} else {
 		err = c.changeWith(ctx, control.Change{Replace: &control.Replacement{Old: old.name, New: control.Join{URL: s.URL, ID: old.id}}}, old.id, edit)
 	}
@@ -201,7 +201,7 @@ func (c *Client) succeed(ctx context.Context, q control.Follow, old closer, to d
 		s.Suggested = c.suggest(old, p)
 	}
 	c.keepListing(ctx, old.member)
-	was := c.membership(old.id)
+	was := c.memberships.of(old.id)
 	s.ListedAs = was.Name
 	if q.Accept == "" {
 		return nil
@@ -211,7 +211,7 @@ func (c *Client) succeed(ctx context.Context, q control.Follow, old closer, to d
 		change, err = p.Accept(q.Allow)
 	}
 	if err == nil {
-		err = c.editMembership(old.id, old.noteFormer)
+		err = c.memberships.edit(old.id, old.noteFormer)
 	}
 	if err != nil {
 		return err
@@ -281,7 +281,7 @@ func (c *Client) tellClosing(text string) {
 // keepListing remembers the owner's public name and team. If they were carried over from a predecessor, it sends them
 // to the cluster instead, unless the owner is already listed there.
 func (c *Client) keepListing(ctx context.Context, m member) {
-	s, was := m.agent.Status(), c.membership(m.id)
+	s, was := m.agent.Status(), c.memberships.of(m.id)
 	now := listingOf(s.Totals)
 	if s.Totals == nil || s.Failure != nil || was.Carried && (s.Barred || !s.Enrolled) {
 		return
@@ -295,7 +295,7 @@ func (c *Client) keepListing(ctx context.Context, m member) {
 			return
 		}
 	}
-	_ = c.editMembership(m.id, func(m *Membership) { // the next call tries again
+	_ = c.memberships.edit(m.id, func(m *Membership) { // the next call tries again
 		if m.Carried == was.Carried {
 			m.Name, m.Team, m.Carried = now.name, now.team, false
 		}

@@ -44,7 +44,7 @@ func (v *lentMachine) awaitList(h *hub) {
 }
 
 func (v *lentMachine) isAsked() bool {
-	return slices.ContainsFunc(v.needs(v.w.Context()), func(n need) bool { return strings.Contains(n.text, "sheaf client follow") })
+	return slices.ContainsFunc((&notifier{client: v.Client}).needs(v.w.Context()), func(n need) bool { return strings.Contains(n.text, "sheaf client follow") })
 }
 
 func TestFollowAfterHomeIsGone(t *testing.T) {
@@ -84,7 +84,7 @@ func TestFollowAfterHomeIsGone(t *testing.T) {
 		if got.Owner != account || len(got.Clusters) != 1 || got.Clusters[0].Referrer != remote.Internet || got.Rules.ProjectsText() != "project-2@"+away.address {
 			w.Errorf("after following: %+v", got)
 		}
-		if m := v.membership(away.ID()); m.FoundIn != remote.Internet {
+		if m := v.memberships.of(away.ID()); m.FoundIn != remote.Internet {
 			w.Errorf("the successor's network was not recorded: %+v", m)
 		}
 		home.locked(func() { home.cut = false })

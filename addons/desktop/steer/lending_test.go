@@ -202,7 +202,7 @@ func TestV2PartnerProjectsNeedConsent(t *testing.T) {
 		v.awaitState(away, control.PartnerServing)
 		v.do(control.Change{Deny: []string{two}})
 		time.Sleep(5 * time.Second)
-		if needs := v.needs(w.Context()); first() || !slices.Equal(needs, []need{waitsForYes(one)}) {
+		if needs := (&notifier{client: v.Client}).needs(w.Context()); first() || !slices.Equal(needs, []need{waitsForYes(one)}) {
 			w.Errorf("want no work done, and a question about %s: %+v", one, needs)
 		}
 		err := v.Change(w.Context(), control.Change{AllowNative: []string{one}})

@@ -2,141 +2,16 @@ package steer
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"maps"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/diary"
-	"github.com/sheafgrid/sheaf/addons/desktop/machine"
-	"github.com/sheafgrid/sheaf/addons/desktop/rules"
 	"github.com/sheafgrid/sheaf/client"
-	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 )
-
-const rereadEvery = 5 * time.Second // how often a running client looks whether its rules' file was changed
-
-// watchRules applies edits of the rules file until ctx is done. If the file has a mistake, the old rules stay in force.
-func (c *Client) watchRules(ctx context.Context) {
-	_ = pace.Every(ctx, rereadEvery, func() error {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if err := c.reread(); err != nil {
-			c.Config.Logger.Warn("cannot reload the rules; keeping the previous ones", "error", err)
-		}
-		return nil
-	})
-}
-
-// reread applies the rules in the file, if it was changed. It returns a mistake once. The caller holds mu.
-func (c *Client) reread() (err error) {
-	before := c.read
-	defer func() {
-		if err != nil {
-			c.mistake = err.Error()
-		} else if c.read != before {
-			c.mistake = ""
-		}
-	}()
-	info, err := os.Stat(c.Rules)
-	if err != nil && c.read == nil {
-		return nil // it was told
-	}
-	if err != nil {
-		c.read = nil
-		return err
-	}
-	if c.read != nil && info.Size() == c.read.Size() && info.ModTime().Equal(c.read.ModTime()) && os.SameFile(info, c.read) {
-		return nil
-	}
-	r, err := rules.Load(c.Rules, &c.Here)
-	if fsutil.IsBusy(err) {
-		return nil // the next call tries again
-	}
-	c.read = info
-	if err != nil || string(rules.Encode(r)) == string(rules.Encode(c.Current())) {
-		return err
-	}
-	_, err = c.apply(r)
-	return err
-}
-
-// How often tasks are measured for the diary, and how often that is saved.
-const (
-	meterEvery = 10 * time.Second
-	saveEvery  = time.Minute
-)
-
-// keepDiary records the CPU time and electricity that tasks use, until ctx is done. Event records everything else.
-func (c *Client) keepDiary(ctx context.Context) {
-	power := machine.OpenEnergy()
-	last, saved := map[*client.Agent]time.Duration{}, time.Now()
-	meter := func(now time.Time) {
-		took, others := time.Duration(0), map[string]time.Duration{}
-		maps.DeleteFunc(last, func(a *client.Agent, _ time.Duration) bool { return !c.holds(a) })
-		for _, m := range c.everyone() {
-			if m.agent == nil {
-				continue
-			}
-			s := m.agent.Status()
-			total := s.Counts.CPU
-			for _, t := range s.Tasks {
-				total += t.CPU
-			}
-			if more := total - last[m.agent]; more > 0 {
-				took += more
-				if !m.id.IsZero() {
-					others[m.id.String()] = more
-				}
-			}
-			last[m.agent] = total
-		}
-		if took > 0 {
-			joules, measured := power.Of(took)
-			day := diary.Day{CPU: took, Joules: joules, Others: others}
-			if !measured {
-				day.Guessed = joules
-			}
-			if c.Intensity != nil {
-				if grams, from := c.Intensity(now); from != "" {
-					day.CO2e, day.Priced, day.Said = joules/3.6e6*float64(grams), joules, []string{from}
-				}
-			}
-			c.Diary.Spent(now, day)
-		}
-	}
-	save := func() {
-		c.keepOwed()
-		if err := c.Diary.Save(); err != nil {
-			c.Config.Logger.Warn("cannot save the history file", "error", err)
-		}
-	}
-	_ = pace.Every(ctx, meterEvery, func() error {
-		now := time.Now()
-		meter(now)
-		if now.Sub(saved) >= saveEvery {
-			save()
-			saved = now
-		}
-		return nil
-	})
-	meter(time.Now())
-	save()
-}
-
-// holds reports whether an agent is still the latest of some cluster or partner.
-func (c *Client) holds(a *client.Agent) bool {
-	c.at.Lock()
-	defer c.at.Unlock()
-	return slices.ContainsFunc(c.all, func(k *cluster) bool { return k.agent == a }) ||
-		slices.ContainsFunc(c.lending.all, func(p *partner) bool { return p.agent == a })
-}
 
 type recent struct {
 	mu    sync.Mutex

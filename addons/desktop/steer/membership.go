@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/partners"
@@ -100,27 +101,34 @@ func (m Membership) Closing(list *partners.List, address string) *control.Closin
 	return notice
 }
 
-func (c *Client) membership(id task.ClusterID) Membership {
-	c.joined.Lock()
-	defer c.joined.Unlock()
-	return c.memberships[id]
+// membershipStore keeps an open client's memberships in step with their file.
+type membershipStore struct {
+	dir string
+	mu  sync.Mutex // may be taken while holding Client.at
+	all Memberships
 }
 
-// editMembership changes a membership, unless the change cannot be saved.
-func (c *Client) editMembership(id task.ClusterID, edit func(*Membership)) error {
-	c.joined.Lock()
-	defer c.joined.Unlock()
-	m := c.memberships[id]
+func (s *membershipStore) of(id task.ClusterID) Membership {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.all[id]
+}
+
+// edit changes a membership, unless the change cannot be saved.
+func (s *membershipStore) edit(id task.ClusterID, edit func(*Membership)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := s.all[id]
 	edit(&m)
-	if reflect.DeepEqual(m, c.memberships[id]) {
+	if reflect.DeepEqual(m, s.all[id]) {
 		return nil
 	}
 	all := Memberships{}
-	maps.Copy(all, c.memberships)
+	maps.Copy(all, s.all)
 	all[id] = m
-	err := all.save(c.Config.Dir)
+	err := all.save(s.dir)
 	if err == nil {
-		c.memberships = all
+		s.all = all
 	}
 	return err
 }
@@ -128,14 +136,14 @@ func (c *Client) editMembership(id task.ClusterID, edit func(*Membership)) error
 // changeWith makes a change that opens an agent. The agent must never run without its Referrer, so the membership is
 // saved first, and restored if the change fails.
 func (c *Client) changeWith(ctx context.Context, change control.Change, id task.ClusterID, edit func(*Membership)) error {
-	before := c.membership(id)
-	err := c.editMembership(id, edit)
+	before := c.memberships.of(id)
+	err := c.memberships.edit(id, edit)
 	if err != nil {
 		return fmt.Errorf("%s: %w", Unchanged, err)
 	}
 	revisions, err := c.change(&change, nil)
 	if revisions == nil {
-		return errors.Join(err, c.editMembership(id, func(m *Membership) { *m = before }))
+		return errors.Join(err, c.memberships.edit(id, func(m *Membership) { *m = before }))
 	}
 	return errors.Join(err, c.settled(ctx, revisions))
 }
@@ -143,13 +151,13 @@ func (c *Client) changeWith(ctx context.Context, change control.Change, id task.
 // route completes a move, and returns the addresses and the Referrer for a cluster's next agent. The caller holds at,
 // and has closed the previous agent.
 func (c *Client) route(k *cluster, dir string, urls []string) ([]string, remote.Network, error) {
-	m := c.membership(k.id)
+	m := c.memberships.of(k.id)
 	if m.Moving && k.id.IsZero() {
 		urls = []string{m.URL}
 		c.Config.URLs = urls
 	}
 	if len(urls) > 0 && !slices.Contains(urls, m.URL) { // the owner has typed an address
-		return urls, 0, c.editMembership(k.id, func(m *Membership) { m.URL, m.Referrer, m.FoundIn, m.Moving = "", 0, 0, false })
+		return urls, 0, c.memberships.edit(k.id, func(m *Membership) { m.URL, m.Referrer, m.FoundIn, m.Moving = "", 0, 0, false })
 	}
 	if !m.Moving {
 		return urls, m.Referrer, nil
@@ -160,5 +168,5 @@ func (c *Client) route(k *cluster, dir string, urls []string) ([]string, remote.
 	if err != nil {
 		return nil, 0, err
 	}
-	return urls, m.Referrer, c.editMembership(k.id, func(m *Membership) { m.Moving = false })
+	return urls, m.Referrer, c.memberships.edit(k.id, func(m *Membership) { m.Moving = false })
 }

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
-	"github.com/sheafgrid/sheaf/addons/desktop/diary"
-	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -66,32 +64,28 @@ type need struct {
 	quiet            time.Duration
 }
 
-// notify shows a desktop notification whenever the client needs its owner, until ctx is done.
-func (c *Client) notify(ctx context.Context) {
-	n := notifier{diary: c.Diary, show: machine.Notify}
+// notifier works out when a client needs its owner, and shows desktop notifications sparingly.
+type notifier struct {
+	client *Client
+	show   func(ctx context.Context, title, text string) error
+	since  map[string]time.Time // when each present need was first seen
+}
+
+// run watches the client until ctx is done.
+func (n *notifier) run(ctx context.Context) {
 	_ = pace.Every(ctx, lookEvery, func() error {
-		if Notices(c.Config.Dir) {
-			n.look(ctx, time.Now(), c.needs(ctx))
+		if Notices(n.client.Config.Dir) {
+			n.look(ctx, time.Now(), n.needs(ctx))
 		}
 		return nil
 	})
 }
 
-// Show shows a notification to the owner.
-type Show func(ctx context.Context, title, text string) error
-
-// NotifyEnd tells the owner that the client is exiting with an error, which would go unnoticed in a service.
-func (c *Client) NotifyEnd(ctx context.Context, show Show, why error) {
-	if Notices(c.Config.Dir) {
-		n := notifier{diary: c.Diary, show: show}
+// tellEnd tells the owner that the client is exiting with an error, which would go unnoticed in a service.
+func (n *notifier) tellEnd(ctx context.Context, why error) {
+	if Notices(n.client.Config.Dir) {
 		n.tell(ctx, time.Now(), stopped("", why))
 	}
-}
-
-type notifier struct {
-	diary *diary.Diary
-	show  Show
-	since map[string]time.Time // when each present need was first seen
 }
 
 // look tells those of the present needs that have lasted.
@@ -107,24 +101,24 @@ func (n *notifier) look(ctx context.Context, now time.Time, needs []need) {
 }
 
 func (n *notifier) tell(ctx context.Context, now time.Time, one need) {
-	if !n.diary.Told(now, one.key) {
-		if n.diary.Told(now, anyNotice) || n.show(ctx, one.title, quantity.Clip(quantity.Printable(one.text), maxNotice)) != nil {
+	if !n.client.Diary.Told(now, one.key) {
+		if n.client.Diary.Told(now, anyNotice) || n.show(ctx, one.title, quantity.Clip(quantity.Printable(one.text), maxNotice)) != nil {
 			return // it is tried again, for instance once somebody has logged in
 		}
-		n.diary.Tell(anyNotice, now.Add(noticeEvery))
+		n.client.Diary.Tell(anyNotice, now.Add(noticeEvery))
 	}
-	n.diary.Tell(one.key, now.Add(one.quiet))
+	n.client.Diary.Tell(one.key, now.Add(one.quiet))
 }
 
 // needs are the present ones, the worst first. An owner who paused the client wants to hear nothing of it.
-func (c *Client) needs(ctx context.Context) (all []need) {
-	s, rules := c.Status(), c.Current()
+func (n *notifier) needs(ctx context.Context) (all []need) {
+	s, rules := n.client.Status(), n.client.Current()
 	if s.Rules.Paused {
 		return nil
 	}
 	all = append(closingQuestions(&s), needsOfRules(&s)...)
 	var projects []need
-	for _, m := range c.members() {
+	for _, m := range n.client.members() {
 		if !m.runs {
 			if m.wrong != nil {
 				all = append(all, stopped(m.name, m.wrong))
@@ -142,15 +136,15 @@ func (c *Client) needs(ctx context.Context) (all []need) {
 		}
 	}
 	if s.Code != plan.CodeComputing {
-		projects = append(projects, c.partnerQuestions(ctx, &rules)...)
+		projects = append(projects, n.partnerQuestions(ctx, &rules)...)
 	}
 	return append(all, projects...)
 }
 
 // partnerQuestions names the partners' projects that have work, and that the owner has neither allowed nor denied. They
 // are the only notices that a partner can cause.
-func (c *Client) partnerQuestions(ctx context.Context, rules *plan.Rules) (all []need) {
-	for _, m := range c.borrowers() {
+func (n *notifier) partnerQuestions(ctx context.Context, rules *plan.Rules) (all []need) {
+	for _, m := range n.client.borrowers() {
 		s := m.agent.Status()
 		if s.Barred || s.Rules.AllowAll || s.Rules.Finishing || s.PassedBy != task.ReasonNotAllowed && s.Reason.Code != plan.CodeNoProject {
 			continue

@@ -43,7 +43,7 @@ func TestNoticesAreRare(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n = notifier{diary: d, show: func(_ context.Context, title, _ string) error {
+		n = notifier{client: &Client{Diary: d}, show: func(_ context.Context, title, _ string) error {
 			if c.nobody {
 				return errors.New("no desktop")
 			}
@@ -72,7 +72,8 @@ func TestNoticesCanBeTurnedOff(t *testing.T) {
 			t.Fatal(err)
 		}
 		shown := false
-		c.NotifyEnd(t.Context(), func(context.Context, string, string) error { shown = true; return nil }, errors.New("too old"))
+		n := notifier{client: c, show: func(context.Context, string, string) error { shown = true; return nil }}
+		n.tellEnd(t.Context(), errors.New("too old"))
 		if shown != on {
 			t.Errorf("on: %t, shown: %t", on, shown)
 		}

@@ -40,8 +40,9 @@ func (c *Client) Serve(ctx context.Context, notify bool, extra ...func(context.C
 	defer background.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	notices := &notifier{client: c, show: machine.Notify}
 	if notify {
-		extra = append(extra, c.notify)
+		extra = append(extra, notices.run)
 	}
 	for _, f := range append(extra, c.Tally, c.watchRules, c.keepDiary, c.keepAwake) {
 		background.Go(func() { f(ctx) })
@@ -61,7 +62,7 @@ func (c *Client) Serve(ctx context.Context, notify bool, extra ...func(context.C
 	})
 	err := c.Run(ctx)
 	if err != nil && ctx.Err() == nil && notify {
-		c.NotifyEnd(ctx, machine.Notify, err)
+		notices.tellEnd(ctx, err)
 	}
 	return err
 }

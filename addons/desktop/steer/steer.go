@@ -52,8 +52,7 @@ type Client struct {
 	latest  atomic.Pointer[client.Subject] // that task
 
 	choosing    sync.Mutex // held while joining from a preview, or following a notice
-	joined      sync.Mutex // guards memberships; may be taken while holding at
-	memberships Memberships
+	memberships membershipStore
 
 	at      sync.Mutex // guards what follows
 	rules   plan.Rules
@@ -249,7 +248,7 @@ func (c *Client) Status() control.Status {
 		if s.Profile.Changed != 0 {
 			k.Profile = &s.Profile
 		}
-		k.Closing, k.Referrer = c.closerOf(m).notice, c.membership(m.id).Referrer
+		k.Closing, k.Referrer = c.closerOf(m).notice, c.memberships.of(m.id).Referrer
 		if t := c.latest.Load(); t != nil && m.has(t.Project) {
 			out.Latest = &control.Task{
 				Project: t.Project, App: t.App, Job: t.Job, JobName: t.JobName, Level: t.Level, Index: t.Index,
@@ -364,45 +363,4 @@ func together(all []control.Cluster) (plan.Code, string) {
 		return plan.CodeComputing, fmt.Sprintf("Computing %d tasks: %s.", tasks, strings.Join(computes, ", "))
 	}
 	return all[0].Code, strings.Join(each, " ")
-}
-
-const lately = 7 // over how many days the clusters are compared
-
-// had is the processor time that each cluster got lately. The zero id is the first one.
-func (c *Client) had() map[task.ClusterID]time.Duration {
-	had, first := map[task.ClusterID]time.Duration{}, time.Now().AddDate(0, 0, 1-lately).Format(time.DateOnly)
-	for _, d := range c.Diary.Days() {
-		if d.Day < first {
-			continue
-		}
-		had[task.ClusterID{}] += d.CPU
-		for text, took := range d.Others {
-			if id, err := task.ParseClusterID(text); err == nil {
-				had[id] += took
-				had[task.ClusterID{}] -= took
-			}
-		}
-	}
-	return had
-}
-
-// keepOwed writes down what clusters are owed: their turns may be longer than a day on which the machine is on.
-func (c *Client) keepOwed() {
-	c.at.Lock()
-	defer c.at.Unlock()
-	all := slices.Clone(c.all)
-	for _, p := range c.lending.all {
-		all = append(all, &p.cluster)
-	}
-	if len(all) == 1 {
-		return
-	}
-	owed := map[string]time.Duration{}
-	for _, k := range all {
-		owed[k.id.String()] = k.owed
-		if k.runs() {
-			owed[k.id.String()] = k.part.Owed()
-		}
-	}
-	c.Diary.Owes(owed)
 }
