@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
-	"github.com/sheafgrid/sheaf/addons/desktop/joinlink"
+	"github.com/sheafgrid/sheaf/addons/desktop/directory"
 	"github.com/sheafgrid/sheaf/addons/desktop/page"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 )
@@ -18,9 +18,9 @@ type openCommand struct {
 }
 
 func (c *openCommand) Run(a *app) (err error) {
-	var link joinlink.Link
+	var link directory.Link
 	if c.Link != "" {
-		if link, err = joinlink.Parse(c.Link); err != nil {
+		if link, err = directory.ParseLink(c.Link); err != nil {
 			return badUsage(err)
 		}
 	}
@@ -63,7 +63,7 @@ var loginURL = lazyregexp.New(`^(http://(?:127(?:\.\d+){3}|\[::1\]):\d+/)\?(logi
 
 // pageURL returns the address that logs the browser in, and shows the link's form if there is a link. The result is
 // always a loopback HTTP address without quotes, spaces or backslashes, so it is safe to hand to the system.
-func pageURL(login string, link joinlink.Link) (string, error) {
+func pageURL(login string, link directory.Link) (string, error) {
 	parts := loginURL.FindStringSubmatch(login)
 	switch {
 	case login == "":

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/addons/desktop/doctor"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/page"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
@@ -145,7 +146,10 @@ func (c *RunCommand) finishSetup(a *app, owner *steer.Client, cluster task.Clust
 	if err != nil {
 		return nil, terminal.Usagef("the page's secret: %w", err)
 	}
-	p, err := page.New(page.Config{Machine: owner, Clusters: owner, Secret: secret, Protection: protection, Logger: owner.Config.Logger, Diagnostics: func() string { return page.Diagnostics(owner.Status(), cli.Version) }})
+	p, err := page.New(page.Config{
+		Machine: owner, Clusters: owner, Secret: secret, Protection: protection, Logger: owner.Config.Logger,
+		Diagnostics: func() string { return doctor.Diagnostics(owner.Status(), cli.Version) },
+	})
 	if err != nil {
 		return nil, err
 	}

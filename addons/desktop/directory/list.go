@@ -1,4 +1,4 @@
-// Package directory reads lists of clusters, and asks the listed clusters to describe themselves.
+// Package directory reads join links and lists of clusters, and asks the listed clusters to describe themselves.
 //
 // Anybody can publish a list, so nothing in one is trusted. Its addresses are called under remote.Config.Referrer, and
 // no keys are sent to them.
@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
-	"github.com/sheafgrid/sheaf/addons/desktop/joinlink"
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -167,7 +166,7 @@ func (r rawEntry) addresses() (urls []string, err error) {
 		return nil, fmt.Errorf("it has %d addresses; expected 1 to %d", len(r.URLs), protocol.MaxClusterURLs)
 	}
 	for _, text := range r.URLs {
-		guesses, _, err := joinlink.Guess(text)
+		guesses, _, err := Guess(text)
 		if err != nil {
 			return nil, fmt.Errorf("%+.80q is not a valid cluster address", strings.TrimSpace(text))
 		}

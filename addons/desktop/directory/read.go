@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/addons/desktop/joinlink"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -53,7 +52,7 @@ func (l *List) AllowLocal() {
 // Fetch reads the list at an address that the owner typed: that of a cluster, of a page on its site, or of a file on
 // any web server. Here and elsewhere in this package, cfg holds the owner's network settings.
 func Fetch(ctx context.Context, cfg remote.Config, address string) (*List, error) {
-	guesses, _, err := joinlink.Guess(address)
+	guesses, _, err := Guess(address)
 	if err != nil {
 		guesses = []string{address} // a file's address may have characters that a cluster's may not
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/klauspost/cpuid/v2"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
-	"github.com/sheafgrid/sheaf/addons/desktop/redact"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -91,7 +90,7 @@ func shareable(name, format string, args ...any) Finding {
 
 // shareableError keeps the first lines of an error, which is where a crashed process gives its reason.
 func shareableError(err error) string {
-	lines := strings.Split(redact.Text(err.Error()), "\n")
+	lines := strings.Split(redact(err.Error()), "\n")
 	return strings.Join(lines[:min(len(lines), 4)], "; ")
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/directory"
-	"github.com/sheafgrid/sheaf/addons/desktop/joinlink"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/internal/remote"
 )
@@ -36,14 +35,14 @@ func (s *Page) askCluster(w http.ResponseWriter, r *http.Request) {
 		s.show(w, "join", "", joinData{})
 		return
 	}
-	link, err := joinlink.ParseQuery(r.URL.RawQuery)
+	link, err := directory.ParseLinkQuery(r.URL.RawQuery)
 	s.show(w, "join", sentence(err), joinData{Cluster: link.Cluster, Chosen: link.Projects, FromLink: err == nil})
 }
 
 // askProjects contacts the cluster, and shows the form for projects and limits.
 func (s *Page) askProjects(w http.ResponseWriter, r *http.Request) {
 	d := joinData{Cluster: r.PostFormValue("cluster")}
-	addresses, suggested, err := joinlink.Guess(d.Cluster)
+	addresses, suggested, err := directory.Guess(d.Cluster)
 	d.Chosen = slices.DeleteFunc(append(suggested, r.PostForm["project"]...), func(name string) bool { return name == control.All })
 	if err == nil {
 		err = s.preview(r, &d, addresses)

@@ -1,31 +1,13 @@
-package page
+package doctor
 
 import (
-	"context"
 	"fmt"
 	"runtime"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
-	"github.com/sheafgrid/sheaf/addons/desktop/redact"
-	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
-
-// isolationData is the result of testing the sandbox.
-type isolationData struct {
-	sandbox.Protection
-	Err error
-}
-
-// isolation returns nil if the page has no sandbox to ask.
-func (s *Page) isolation(ctx context.Context) *isolationData {
-	if s.Protection == nil {
-		return nil
-	}
-	p, err := s.Protection(ctx)
-	return &isolationData{p, err}
-}
 
 // Diagnostics describes a client for a support request. The text contains no names, keys or addresses.
 func Diagnostics(s control.Status, version string) string {
@@ -34,7 +16,7 @@ func Diagnostics(s control.Status, version string) string {
 		fmt.Fprintf(&b, "%-10s %s\n", name, fmt.Sprintf(format, args...))
 	}
 	line("sheaf", "%s, %s on %s/%s, %s", version, runtime.Version(), runtime.GOOS, runtime.GOARCH, terminal.Plural(runtime.NumCPU(), "processor"))
-	line("state", "%s: %s", s.Code, redact.Text(s.Text))
+	line("state", "%s: %s", s.Code, redact(s.Text))
 	line("cluster", "enrolled %t, %s known", s.Enrolled, terminal.Plural(len(s.Members), "coordinator"))
 	line("results", "%d computed, %d failed, %d accepted", s.Computed, s.Failed, s.Accepted)
 	line("tasks", "%d held", len(s.Tasks))
@@ -43,7 +25,7 @@ func Diagnostics(s control.Status, version string) string {
 	}
 	line("projects", "%s", map[bool]string{true: "all", false: terminal.Plural(len(s.Rules.Projects), "name")}[s.Rules.All])
 	for _, limit := range s.Rules.Settings {
-		line("limit", "%s %s", limit.Name, redact.Text(limit.Value))
+		line("limit", "%s %s", limit.Name, redact(limit.Value))
 	}
 	return b.String()
 }

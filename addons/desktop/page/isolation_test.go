@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/addons/desktop/control"
-	"github.com/sheafgrid/sheaf/addons/desktop/page"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 )
 
@@ -21,13 +19,5 @@ func TestPageClaimsNoProtectionWithoutEvidence(t *testing.T) {
 		if !strings.Contains(text, want) || strings.Contains(text, "blocked") {
 			t.Errorf("want %q in:\n%s", want, text)
 		}
-	}
-}
-
-func TestDiagnosticsHaveNoPaths(t *testing.T) {
-	var s control.Status
-	s.Text = `write C:\Users\secret\journal.db: the disk is full`
-	if text := page.Diagnostics(s, "1"); strings.Contains(text, "secret") || !strings.Contains(text, "the disk is full") {
-		t.Error(text)
 	}
 }

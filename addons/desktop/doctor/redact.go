@@ -1,6 +1,4 @@
-// Package redact removes personal data from messages that a volunteer may share. It errs on the side of removing too
-// much. Names that it cannot know, such as those of projects, are for the caller to leave out.
-package redact
+package doctor
 
 import (
 	"os"
@@ -10,8 +8,8 @@ import (
 	"strings"
 )
 
-// patterns are replaced in order.
-var patterns = [][2]string{
+// redactions are replaced in order.
+var redactions = [][2]string{
 	{`\w+://[^\s"]+`, "ADDRESS"},
 	{`[^\s(]*[/\\](?:[^:\n]|:\S)*`, "PATH"}, // a path may contain spaces, so it lasts until ": " or the end of the line
 	{`\d+(?:\.\d+){3}(?::\d+)?`, "ADDRESS"},
@@ -20,9 +18,10 @@ var patterns = [][2]string{
 	{`[\w-]{32,}`, "KEY"},
 }
 
-// Text replaces paths, addresses, keys, and the names of this user and this machine.
-func Text(text string) string {
-	for _, p := range patterns {
+// redact replaces paths, addresses, keys, and the names of this user and this machine.
+// It errs on the side of removing too much. The caller must leave out names that it cannot know, such as projects.
+func redact(text string) string {
+	for _, p := range redactions {
 		text = regexp.MustCompile(p[0]).ReplaceAllLiteralString(text, p[1])
 	}
 	for _, name := range ownNames() {

@@ -1,9 +1,11 @@
-package redact
+package doctor
 
 import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
 )
 
 func TestText(t *testing.T) {
@@ -21,11 +23,19 @@ func TestText(t *testing.T) {
 		{"ZOË zoë", "NAME NAME"},
 		{"exit status 0xc0000142 at 15:04 on Linux 6.7", "exit status 0xc0000142 at 15:04 on Linux 6.7"},
 	} {
-		if got := Text(c[0]); got != c[1] {
+		if got := redact(c[0]); got != c[1] {
 			t.Errorf("%q: got %q, want %q", c[0], got, c[1])
 		}
 	}
-	if got := Text("<" + host + ">"); strings.Contains(got, host) {
+	if got := redact("<" + host + ">"); strings.Contains(got, host) {
 		t.Errorf("the host name remains: %q", got)
+	}
+}
+
+func TestDiagnosticsHaveNoPaths(t *testing.T) {
+	var s control.Status
+	s.Text = `write C:\Users\secret\journal.db: the disk is full`
+	if text := Diagnostics(s, "1"); strings.Contains(text, "secret") || !strings.Contains(text, "the disk is full") {
+		t.Error(text)
 	}
 }

@@ -1,8 +1,4 @@
-// Package joinlink parses the ways in which a volunteer names a cluster: sheaf://join links, and pasted addresses.
-//
-// Any website can hand a link to the client, so a link is only a suggestion. It fills in a form, and cannot express a
-// limit or a permission (V2). This package never uses the network.
-package joinlink
+package directory
 
 import (
 	"errors"
@@ -24,27 +20,30 @@ const (
 )
 
 // Link suggests a cluster, and some of its projects.
+//
+// Any website can hand a link to the client, so a link is only a suggestion. It fills in a form, and cannot express a
+// limit or a permission (V2). Parsing one never uses the network.
 type Link struct {
 	Cluster  string // as protocol.Address formats it
 	Projects []string
 }
 
-// Query returns the link's parameters in the form that ParseQuery accepts.
+// Query returns the link's parameters in the form that ParseLinkQuery accepts.
 func (l Link) Query() string {
 	return url.Values{"cluster": {l.Cluster}, "project": l.Projects}.Encode()
 }
 
-// Parse parses sheaf://join?cluster=URL&project=NAME, with any number of projects.
-func Parse(text string) (Link, error) {
+// ParseLink parses sheaf://join?cluster=URL&project=NAME, with any number of projects.
+func ParseLink(text string) (Link, error) {
 	target, query, _ := strings.Cut(text, "?")
 	if !strings.EqualFold(strings.TrimSuffix(target, "/"), "sheaf://join") { // Windows adds the slash
 		return Link{}, errors.New("the link does not begin with sheaf://join; use the link on the cluster's /give page")
 	}
-	return ParseQuery(query)
+	return ParseLinkQuery(query)
 }
 
-// ParseQuery parses the part of a link after the question mark. It ignores unknown parameters.
-func ParseQuery(query string) (Link, error) {
+// ParseLinkQuery parses the part of a link after the question mark. It ignores unknown parameters.
+func ParseLinkQuery(query string) (Link, error) {
 	if err := checkText("link", query); err != nil {
 		return Link{}, err
 	}
@@ -73,7 +72,7 @@ func Guess(text string) (addresses, projects []string, err error) {
 	}
 	text = strings.Trim(strings.TrimSpace(text), `"'<>`)
 	if strings.HasPrefix(strings.ToLower(text), "sheaf://") {
-		l, err := Parse(text)
+		l, err := ParseLink(text)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -1,4 +1,4 @@
-package joinlink
+package directory
 
 import (
 	"fmt"
@@ -77,7 +77,7 @@ func FuzzGuess(f *testing.F) {
 				t.Fatalf("accepted %q: %v", address, err)
 			}
 			link := Link{address, projects}
-			again, err := Parse("sheaf://join?" + link.Query())
+			again, err := ParseLink("sheaf://join?" + link.Query())
 			if err != nil || !reflect.DeepEqual(again, link) {
 				t.Fatalf("%+v became %+v, %v", link, again, err)
 			}
