@@ -9,25 +9,23 @@ from collections.abc import Iterable, Iterator
 from importlib import import_module
 from importlib.util import resolve_name
 from types import FunctionType, ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _borrowed, _randomness, _rebuild, _values
 from ._errors import Error
+from ._inventory import Inventory
 from ._modules import Home
 from ._reads import WRITTEN, Chain, Reads, reads_of
 from ._review import Review
 from ._stand_ins import Call, Named
-
-if TYPE_CHECKING:
-    from ._luggage import Luggage
 
 # What the import system puts into modules.
 IMPORTED = re.compile(r"__(name|package|loader|spec|path|file|cached|builtins|annotat\w+|warningregistry)__")
 
 
 class Attributes:
-    def __init__(self, luggage: Luggage, review: Review) -> None:
-        self.luggage, self.modules, self.review = luggage, luggage.modules, review
+    def __init__(self, inventory: Inventory, review: Review) -> None:
+        self.inventory, self.modules, self.review = inventory, inventory.modules, review
         self.rebuilt: dict[ModuleType, None] = {}  # the user's modules that travel by value
         self.searched: set[str] = set()  # the packages whose unloaded files are taken along
 
@@ -35,7 +33,7 @@ class Attributes:
         """Lets results be instances of the user's own classes among values that tasks import."""
         for value in values:
             if isinstance(value, type) and self.modules.home(value.__module__) is Home.OWN:
-                self.luggage.allow(value)
+                self.inventory.allow(value)
 
     def bare(self, module: ModuleType) -> Any:
         """Returns what is unpickled as a module, without sending any of its attributes."""
@@ -45,7 +43,7 @@ class Attributes:
             self.rebuilt[module] = None
             self.review.files.add(vars(module).get("__file__") or "")
         registered = sys.modules.get(module.__name__) is module
-        return Call(_rebuild.own_module, (module.__name__, None if registered else self.luggage.number(vars(module))))
+        return Call(_rebuild.own_module, (module.__name__, None if registered else self.inventory.number(vars(module))))
 
     def whole_module(self, module: ModuleType) -> tuple[Any, ...]:
         """Pickles a module that is used as a value, so that any of its attributes may be read."""

@@ -9,13 +9,11 @@ import re
 from collections.abc import Callable, Mapping
 from enum import Enum
 from types import FunctionType, MemberDescriptorType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _rebuild
+from ._inventory import Inventory
 from ._stand_ins import Call, Lazy, Named, named
-
-if TYPE_CHECKING:
-    from ._luggage import Luggage
 
 CACHED = type(functools.lru_cache(len))
 METHODS = (FunctionType, CACHED, property, classmethod, staticmethod, functools.cached_property)
@@ -29,8 +27,8 @@ IMPLIED = re.compile(
 
 
 class Classes:
-    def __init__(self, luggage: Luggage) -> None:
-        self.luggage = luggage
+    def __init__(self, inventory: Inventory) -> None:
+        self.inventory = inventory
         self.postponed: list[list[Call] | None] = [None]  # calls that fill methods; see reduce
         self.unfinished: list[type] = []  # the classes that are being pickled
 
@@ -39,7 +37,7 @@ class Classes:
             return _rebuild.first, (dict, None)  # all that it is while a program runs
         own = {name: value for name, value in vars(cls).items() if not IMPLIED.fullmatch(name) and written(name, value)}
         body = {"__module__": cls.__module__, "__qualname__": cls.__qualname__}
-        key = self.luggage.allow(cls)
+        key = self.inventory.allow(cls)
         make: Callable[..., Any] = _rebuild.empty_class
         args: tuple[Any, ...] = key, cls.__name__, vars(cls).get("__orig_bases__", cls.__bases__), type(cls), body
         members = []

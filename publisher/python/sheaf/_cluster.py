@@ -95,7 +95,7 @@ class Cluster(Executor):
     def __call__(self, work: Any, items: Any, /, **options: Any) -> Any:
         """Lets a cluster be passed as scipy's `workers` and as Dask's `scheduler`, which both call it."""
         if isinstance(work, Mapping) or hasattr(work, "__dask_graph__"):
-            return _dask.compute(self, work, items, options)
+            return _dask.compute(self.map_rows, work, items, options, self._environment)
         return self.map(work, items, **options)
 
     def options(self, **options: Any) -> Cluster:

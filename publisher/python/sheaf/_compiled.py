@@ -8,16 +8,14 @@ import re
 import sys
 from collections.abc import Collection, Iterator
 from types import FunctionType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _jit, _portable, _rebuild, _stack, _torch, _values
 from ._errors import CannotTravel
+from ._inventory import Inventory
 from ._modules import Home
 from ._review import Review
 from ._stand_ins import Call
-
-if TYPE_CHECKING:
-    from ._luggage import Luggage
 
 Reduced = tuple[Any, ...]
 
@@ -29,8 +27,8 @@ TORCH_DRAWS = re.compile(
 
 
 class Compiled:
-    def __init__(self, luggage: Luggage, review: Review) -> None:
-        self.luggage, self.modules, self.review = luggage, luggage.modules, review
+    def __init__(self, inventory: Inventory, review: Review) -> None:
+        self.inventory, self.modules, self.review = inventory, inventory.modules, review
 
     def reduce(self, obj: Any) -> Reduced | None:
         top = str(type(obj).__module__).partition(".")[0]
@@ -79,7 +77,7 @@ class Compiled:
             self.note_stale_globals(dispatcher)
             signatures = [_spelled(result.signature) for result in dispatcher.overloads.values() if is_fixed]
             decorator = "vectorize" if kind == "DUFunc" else "njit"
-            return _rebuild.decorated, (self.luggage.number(obj), decorator, signatures, dispatcher.py_func)
+            return _rebuild.decorated, (self.inventory.number(obj), decorator, signatures, dispatcher.py_func)
         name = str(getattr(obj, "__name__", obj))
         if vars(numba).get(name) is obj:
             return getattr, (numba, name)
@@ -109,7 +107,7 @@ class Compiled:
             header = {name: getattr(obj.py_func, name) for name in HEADER}
             options = {"locals": dict(obj.locals), "targetoptions": dict(obj.targetoptions)}
             signatures = [] if obj._can_compile else [result.signature for result in obj.overloads.values()]
-            return _jit.dispatcher, (self.luggage.number(obj), obj.py_func, header, options, signatures)
+            return _jit.dispatcher, (self.inventory.number(obj), obj.py_func, header, options, signatures)
         if kind in ("DUFunc", "GUFunc", "UFuncDispatcher"):
             states = obj._reduce_states()
             return _jit.ufunc, (type(obj), {**states, "cache": False} if "cache" in states else states)

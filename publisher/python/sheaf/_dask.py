@@ -8,28 +8,27 @@ import sys
 from collections.abc import Callable
 from concurrent.futures import Future
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._errors import CannotTravel, Error
-from ._handover import Handover
+from ._handover import Handover, MapRows
 from ._steps import Step, dictionary
-
-if TYPE_CHECKING:
-    from ._cluster import Cluster
 
 CALLS_AT_ONCE = 100_000
 
 
-def compute(cluster: Cluster, graph: Any, keys: Any, options: dict[str, Any]) -> Any:
+def compute(
+    map_rows: MapRows, graph: Any, keys: Any, options: dict[str, Any], environment: Callable[[], object]
+) -> Any:
     version = import_module("dask").__version__
     if int(version.partition(".")[0]) < 2025:
         raise Error(f"Dask {version} is too old for Sheaf; upgrade it to 2025.1 or later")
-    expressions = graph.walk() if hasattr(graph, "walk") and not cluster._environment() else ()
+    expressions = graph.walk() if hasattr(graph, "walk") and not environment() else ()
     if any(type(part).__module__.startswith("dask.dataframe") for part in expressions):
         raise CannotTravel("Dask's data frames cannot run in the sandbox; pass pandas' frames to dask.delayed instead")
 
     def submit(_: object, ready: list[Any]) -> Future[Any]:
-        results = _run(cluster, {key: _translate(node, data.__getitem__) for key, (node, data), *_ in ready})
+        results = _run(map_rows, {key: _translate(node, data.__getitem__) for key, (node, data), *_ in ready})
         future: Future[Any] = Future()
         future.set_result([(key, (result, None), False) for key, result in results.items()])
         return future
@@ -38,12 +37,12 @@ def compute(cluster: Cluster, graph: Any, keys: Any, options: dict[str, Any]) ->
     return import_module("dask.local").get_async(submit, 1, graph, keys, chunksize=CALLS_AT_ONCE, **kept)
 
 
-def _run(cluster: Cluster, values: dict[Any, Any]) -> dict[Any, Any]:
+def _run(map_rows: MapRows, values: dict[Any, Any]) -> dict[Any, Any]:
     """Replaces each step with its result."""
     keys = [key for key, value in values.items() if type(value) is Step]
     if keys:
         marker = getattr(sys.modules.get("dask.bag.core"), "no_result", object)
-        job = Handover(cluster, [values[key] for key in keys], marker)
+        job = Handover(map_rows, [values[key] for key in keys], marker)
         try:
             for row in job:
                 values[keys[row.index]] = job.result(row)

@@ -3,21 +3,21 @@
 from __future__ import annotations
 
 import collections
-from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
 
 from ._errors import Error
 from ._row import Row
 from ._steps import Runner, Step
+from ._table import Table
 
-if TYPE_CHECKING:
-    from ._cluster import Cluster
+MapRows = Callable[[Runner, list[dict[str, Step]]], Table]  # starts a job, as Cluster.map_rows does
 
 
 class Handover:
-    def __init__(self, cluster: Cluster, steps: Sequence[Step], marker: type | None = None) -> None:
+    def __init__(self, map_rows: MapRows, steps: Sequence[Step], marker: type | None = None) -> None:
         self._runner = Runner(steps[0].__name__, _common(steps), marker)
-        self._table = cluster.map_rows(self._runner, [{"call": step} for step in steps])
+        self._table = map_rows(self._runner, [{"call": step} for step in steps])
 
     def __iter__(self) -> Iterator[Row]:
         """Yields every step's row."""

@@ -12,6 +12,7 @@ from typing import Any
 from . import _randomness, _secrets, _source, _stack, _values
 from ._environment import PYTHON, Environment, Everything, remedy
 from ._errors import Error, TravelWarning, refusal, warn
+from ._inventory import Inventory
 from ._modules import Home, Modules, Provider
 from ._review import Review, describe
 from ._travel import SANDBOX_BYTECODE, NeedsFiles, Pickler
@@ -27,33 +28,26 @@ def what_travels(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> 
     return _stack.smallest(lambda stack: Luggage(stack=stack).list_call(function, args, kwargs))
 
 
-class Luggage:
+class Luggage(Inventory):
     def __init__(
         self,
         environment: Environment | None = None,
         provider: Provider | None = None,
         stack: _stack.Stack = frozenset(),
     ) -> None:
+        super().__init__(Modules(environment or provider, stack))
         self.environment = environment
-        self.modules = Modules(environment or provider, stack)
-        self.bytecode: list[str] = []  # the functions whose source is gone
         self.needs_native = False  # to raise floating-point errors, or to read the results of a native job
         self._prepared: set[str] | None = None  # the packages with which the environment was last checked
-        self.classes: dict[str, type] = {}  # those that results may be instances of
         self.contents: dict[str, Any] = {}
-        self.names: set[str] = set()  # that the packed code mentions
         self.copies: collections.Counter[int] = collections.Counter()  # of random generators, by their state
-        self.repeated: set[int] = set()  # the identities of objects that are values of several parameters
         self.difference = ""  # between the versions of libraries here and in the runtime
         self._compared: _stack.Stack = frozenset()
         self._variables = _secrets.Environment()
         self._offsets: dict[bytes, int] = {}
         self._size = 0
-        self._numbers: dict[int, tuple[int, object]] = {}
         self._warned: set[str] = set()
         self._last: tuple[Witness, str] | None = None  # the function that was packed last, and its text
-        self._function_at = 0
-        self._function_memo: dict[int, tuple[int, Any]] = {}
 
     def add_function(self, function: Callable[..., Any]) -> str:
         """Packs a function. Values added after it refer to its objects, so that `x is DEFAULT` holds in a task."""
@@ -93,13 +87,6 @@ class Luggage:
         """Lets results be instances of the classes in a value that travels as a result does."""
         self._report(self._pack(name, value).review, uses=1)
 
-    def allow(self, cls: type) -> str:
-        """Lets results be instances of a class. Returns its name, made unique: a reload creates namesakes."""
-        name = _values.class_name(cls)
-        while self.classes.setdefault(name, cls) is not cls:
-            name += "'"
-        return name
-
     def check_versions(self) -> None:
         """Warns if the runtime's libraries are not those installed here. Call it once the job lacks none of them."""
         used = frozenset(self.modules.mentioned)
@@ -110,15 +97,6 @@ class Luggage:
 
     def pickles(self) -> bytes:
         return b"".join(self._offsets)
-
-    def number(self, thing: object) -> int:
-        """Stands for an object's identity, and is the same in each run."""
-        return self._numbers.setdefault(id(thing), (len(self._numbers), thing))[0]
-
-    def shared(self, thing: object) -> tuple[int, int] | None:
-        """Returns where a task finds an object that travels with the function."""
-        entry = self._function_memo.get(id(thing))
-        return (self._function_at, entry[0]) if entry else None
 
     def runs_natively(self) -> bool:
         """Chooses between the environment and WebAssembly, once everything is packed."""

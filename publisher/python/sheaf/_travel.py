@@ -18,21 +18,19 @@ import sys
 from collections.abc import Mapping
 from importlib.util import MAGIC_NUMBER
 from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _borrowed, _instances, _libraries, _randomness, _rebuild, _relations, _sets, _source, _stack
 from ._attributes import Attributes
 from ._classes import ATOMS, CACHED, METHODS, Classes, written
 from ._compiled import Compiled
 from ._errors import CannotTravel, refusal
+from ._inventory import Inventory
 from ._modules import Home
 from ._reads import Reads, reads_of
 from ._review import Review
 from ._stand_ins import Call, Lazy, Named, named
 from ._views import Views
-
-if TYPE_CHECKING:
-    from ._luggage import Luggage
 
 SANDBOX_BYTECODE = b"\xa7\r\r\n"  # of CPython 3.11
 CODE = (*METHODS, type)  # their source is reviewed, and their values have names of their own
@@ -45,14 +43,14 @@ class NeedsFiles(CannotTravel):
 
 
 class Pickler(pickle.Pickler):
-    def __init__(self, luggage: Luggage, review: Review, views: Views, is_function: bool) -> None:
+    def __init__(self, inventory: Inventory, review: Review, views: Views, is_function: bool) -> None:
         self.out = io.BytesIO()
         super().__init__(self.out, protocol=4)
-        self.luggage, self.modules, self.review, self.is_function = luggage, luggage.modules, review, is_function
+        self.inventory, self.modules, self.review, self.is_function = inventory, inventory.modules, review, is_function
         self.shares = False  # whether the value refers to objects of the function, or is another parameter too
         self.path: list[Named] = []
-        self.attributes, self.classes = Attributes(luggage, review), Classes(luggage)
-        self.views, self.compiled = views, Compiled(luggage, review)
+        self.attributes, self.classes = Attributes(inventory, review), Classes(inventory)
+        self.views, self.compiled = views, Compiled(inventory, review)
         self.sets: dict[int, tuple[Any, Call | None]] = {}  # each set and its replacement, by identity
         self.defined: list[Any] = []  # the functions and classes that travel by value
         self.related: set[tuple[int, str]] = set()  # what has been sent about them; see relations
@@ -61,8 +59,8 @@ class Pickler(pickle.Pickler):
     def pack(self, name: str, value: Any) -> None:
         try:
             whole = Named(name, value)
-            self.shares = id(value) in self.luggage.repeated
-            self.dump(Call(_rebuild.once, (self.luggage.number(value), whole)) if self.shares else whole)
+            self.shares = id(value) in self.inventory.repeated
+            self.dump(Call(_rebuild.once, (self.inventory.number(value), whole)) if self.shares else whole)
         except _stack.Lacks:
             raise
         except Exception as error:  # noqa: BLE001 - a class may refuse with any
@@ -88,7 +86,7 @@ class Pickler(pickle.Pickler):
     def relations(self) -> Any:
         """Returns what follows the value. It depends on all the code seen so far, and may bring more code."""
         found = []
-        names = self.review.names | self.luggage.names if self.defined else set()
+        names = self.review.names | self.inventory.names if self.defined else set()
         for obj in self.defined:
             for name, function, args in _relations.calls(obj, names):
                 if (id(obj), name) not in self.related:
@@ -106,7 +104,7 @@ class Pickler(pickle.Pickler):
         found = _libraries.settings(self.review.names | self.modules.installed)
         found.update(self.compiled.settings())
         if self.is_function:
-            found.update(_libraries.standard_settings(self.luggage.classes.values()))
+            found.update(_libraries.standard_settings(self.inventory.classes.values()))
         return Call(_rebuild.configure, (named(found),)) if found else None
 
     def persistent_id(self, obj: Any) -> tuple[int, int] | Call | None:
@@ -115,7 +113,7 @@ class Pickler(pickle.Pickler):
             return None
         if self.path and isinstance(obj, (str, bytes, dict)) and not isinstance(self.path[-1].value, CODE):
             self.review.value(self.path[-1].name, obj)
-        place = None if type(obj) in (str, bytes) else self.luggage.shared(obj)
+        place = None if type(obj) in (str, bytes) else self.inventory.shared(obj)
         self.shares |= place is not None
         return self.a_set(obj) if place is None and isinstance(obj, (set, frozenset)) else place
 
@@ -184,7 +182,7 @@ class Pickler(pickle.Pickler):
             self.attributes.allow([obj])
             return self.compiled.moved(obj) or NotImplemented
         if isinstance(obj, CACHED):
-            args = obj.__wrapped__, obj.cache_parameters(), self.luggage.number(obj)
+            args = obj.__wrapped__, obj.cache_parameters(), self.inventory.number(obj)
             added = {k: v for k, v in vars(obj).items() if k != "cache_parameters" and not k.startswith("__")}
             return _rebuild.cached, args, named(added), None, None, _rebuild.fill
         if not _borrowed.library_of(obj):
@@ -251,7 +249,7 @@ class Pickler(pickle.Pickler):
             return functools.singledispatch, (f.__wrapped__,), state, None, None, _rebuild.fill_dispatcher
         source = _source.source_of(f)
         if source is None and self.modules.environment:
-            self.luggage.bytecode.append(f.__name__)
+            self.inventory.bytecode.append(f.__name__)
         elif source is None and MAGIC_NUMBER != SANDBOX_BYTECODE:
             raise CannotTravel(_source.MISSING.format(f.__name__))
         code = _source.compiled(source) if source else _source.relocated(f.__code__, _source.file_of(f))
@@ -266,7 +264,7 @@ class Pickler(pickle.Pickler):
             self.review.code(f.__name__, reads)
             self.review.source(f.__name__, source.text if source else "\n".join(sorted(reads.strings)))
 
-        number = self.luggage.number
+        number = self.inventory.number
         home = sys.modules.get(f.__globals__.get("__name__"))
         if not home or vars(home) is not f.__globals__ or not self.modules.by_value(home.__name__):
             home = None

@@ -50,7 +50,7 @@ class _Loop:
             if self._aborted or not self.waiting:
                 return
             steps, callbacks = zip(*self.waiting)
-            self._job, self.waiting = Handover(self._cluster, steps), []
+            self._job, self.waiting = Handover(self._cluster.map_rows, steps), []
         args = self._deliver, self._job, dict(enumerate(callbacks))
         # The context holds the settings of numpy and decimal, which the next job needs too.
         threading.Thread(target=contextvars.copy_context().run, args=args, daemon=True).start()
