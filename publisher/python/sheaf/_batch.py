@@ -7,10 +7,9 @@ import gc
 import io
 import sys
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-if TYPE_CHECKING:
-    from ._task import Call
+from ._call import Call
 
 ROWS = "/in/sheaf-calls.tsv"
 FILES = "/out/sheaf-calls"

@@ -8,7 +8,7 @@ from enum import Enum
 from importlib import import_module
 from typing import Any
 
-from ._values import fields
+from ._records import fields
 
 NONE = type(None)
 

@@ -11,7 +11,7 @@ from concurrent.futures import Executor, Future
 from pathlib import Path
 from typing import Any, TypeVar, overload
 
-from . import _dask, _stack, _task
+from . import _call, _dask, _stack
 from ._environment import Environment
 from ._errors import Error, called_by
 from ._followed import Followed
@@ -202,7 +202,7 @@ class Cluster(Executor):
                     "use fewer, larger tasks, or wait for them here and pass [table.results()]"
                 )
             else:
-                job.link(name, value.id, _task.STATE if isinstance(value, Run) else "", value._classes)
+                job.link(name, value.id, _call.STATE if isinstance(value, Run) else "", value._classes)
                 libraries = value._job.luggage.modules.stack if value._job else ()  # its results may need them
                 job.luggage.modules.include(libraries)
                 job.luggage.needs_native |= not value._job or value._job.native or bool(libraries)

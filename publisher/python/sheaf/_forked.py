@@ -14,14 +14,13 @@ import os
 import sys
 import threading
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
 
-from . import _batch, _jit, _native
+from . import _batch, _jit
+from ._call import Call
 from ._inert import Reach
 from ._leftovers import Files, Processes
-
-if TYPE_CHECKING:
-    from ._task import Call
+from ._libc import libc
 
 NOTES = "/tmp/sheaf-notes"
 REACH_KNOWS_BYTECODE = (3, 11) <= sys.version_info < (3, 15)
@@ -100,7 +99,7 @@ class _Task:
 
     def _make(self) -> int:
         self._batch.select(self._number)
-        return _native.finish(self._call)
+        return self._call.finish()
 
     def _end(self, code: int) -> None:
         _batch.end(self._number, code, self._streams)
@@ -108,7 +107,7 @@ class _Task:
 
     def _flush(self) -> None:
         _batch.flush(self._streams)
-        _native.libc.fflush(None)
+        libc.fflush(None)
 
 
 def _has_threads() -> bool:

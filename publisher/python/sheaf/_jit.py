@@ -55,15 +55,15 @@ def jitclass(cls: type, fields: list[tuple[str, Any]]) -> Any:
 
 def hide_compilation() -> None:
     """Keeps the compiler from advancing a call's clocks and random bytes, since only some calls run it."""
-    native, cls = import_module("._native", __package__), import_module("numba.core.dispatcher").Dispatcher
+    libc, cls = import_module("._libc", __package__), import_module("numba.core.dispatcher").Dispatcher
     original = cls.compile
 
     def compile(self: Any, sig: Any) -> Any:
-        state = native.saved()
+        state = libc.saved()
         try:
             return original(self, sig)
         finally:
-            native.swap(state)
+            libc.swap(state)
 
     cls.compile = compile
 

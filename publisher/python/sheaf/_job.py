@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Union
 
-from . import _stack, _task, _values
+from . import _call, _stack, _values
 from ._environment import Environment, long_form
 from ._luggage import Luggage, name_of
 from ._parameters import MAX_TASKS, numpy_type, repeated, snapshot
@@ -32,18 +32,20 @@ INIT = b"from ._task import enough, report\n"  # of this package in the sandbox
 IN_SANDBOX = (
     "_ambient.py",
     "_batch.py",
+    "_call.py",
     "_checks.py",
     "_decoder.py",
     "_inert.py",
     "_pandas.py",
     "_rebuild.py",
+    "_records.py",
     "_scipy.py",
     "_steps.py",
     "_task.py",
     "_values.py",
 )
 IN_WEBASSEMBLY = ("_packed.py",)
-IN_ENVIRONMENT = ("_forked.py", "_jit.py", "_leftovers.py", "_native.py", "_torch.py")
+IN_ENVIRONMENT = ("_forked.py", "_jit.py", "_leftovers.py", "_libc.py", "_native.py", "_torch.py")
 MAX_AXES, MAX_AXIS, MAX_GRID_BYTES = 16, 4096, 64 << 10  # of a grid in a job file
 
 
@@ -104,7 +106,7 @@ class Job:
         folder = name.lstrip("-")  # the cluster's sentences call the job so
         if not re.fullmatch(r"[a-z][a-z0-9_]{3,40}", folder) or folder == "previous" or folder in self.after:
             folder = f"earlier-{len(self.after) + 1}"
-        self.after[folder], self._paths[name] = id, f"{_task.RESULTS}{folder}/{inside}"
+        self.after[folder], self._paths[name] = id, f"{_call.RESULTS}{folder}/{inside}"
         self.luggage.classes.update({**classes, **self.luggage.classes})
 
     def carry(self, name: str, value: Any) -> None:
@@ -225,7 +227,7 @@ class Job:
             keys["args"] += self._given(self._paths)
             keys["args"] += [f"--on-error={self.luggage.difference}"] if self.luggage.difference else []
             self._pack(keys)
-            pickles = self._save(_task.PICKLES, self.luggage.pickles())
+            pickles = self._save(_call.PICKLES, self.luggage.pickles())
             keys["inputs"] = [*keys.get("inputs", ()), pickles, *self._carried]
             keys["packages"] = [*keys.get("packages", ()), *self._packages()]
         elif "chunksize" in keys:

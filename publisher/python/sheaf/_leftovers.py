@@ -12,7 +12,7 @@ import sys
 import time
 
 from ._batch import FILES
-from ._native import libc
+from ._libc import libc
 
 OUT, WORK, SCRATCH = "/out", "/out/.work", "/tmp"
 PROCESSES = "/proc/self/.."  # in the sandbox, /proc itself has a fixed list of links

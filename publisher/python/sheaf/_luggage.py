@@ -62,7 +62,7 @@ class Luggage(Inventory):
         return self._last[1]
 
     def add(self, name: str, value: Any, uses: int = 1) -> str:
-        """Packs a value for `uses` tasks, and returns the text by which `_task.load` finds it."""
+        """Packs a value for `uses` tasks, and returns the text by which `_call.load` finds it."""
         text = _values.spell(value)
         if text is not None and (not isinstance(value, (str, tuple, list, dict)) or _values.NUMBERS.fullmatch(text)):
             self.contents[name] = value

@@ -12,53 +12,27 @@ from importlib import import_module
 from typing import Any
 
 from . import _ambient, _rebuild, _task
-
-STATE_BYTES = 256  # for sheaf_save; see addons/environments/pins
+from ._call import Call
+from ._libc import libc, saved, swap
 
 # Importing these reads the clock or draws random bytes, but leaves no generator behind that Ambient would not reseed.
 VETTED = {"dask", "joblib", "llvmlite", "matplotlib", "numba", "numpy", "pandas", "scipy", "sheaf", "sklearn", "torch"}
 
-libc = ctypes.CDLL(None)
-
 
 def run() -> None:
-    call = _prepare(_task.Call)
-    sys.exit(import_module("._forked", __package__).run(call) if "calls" in call.options else finish(call))
+    call = _prepare(Call)
+    sys.exit(import_module("._forked", __package__).run(call) if "calls" in call.options else call.finish())
 
 
 def combine() -> None:
-    sys.exit(finish(_prepare(_task.Combination)))
+    sys.exit(_prepare(_task.Combination).finish())
 
 
-def _prepare(kind: type[_task.Call]) -> _task.Call:
+def _prepare(kind: type[Call]) -> Call:
     sys.stdout = os.fdopen(os.dup(1), "w", encoding="utf-8")
     os.dup2(2, 1)  # what compiled code and subprocesses print is no part of the result
     _rebuild.script = sys.modules["__main__"]
     return kind(Ambient)
-
-
-def finish(call: _task.Call) -> int:
-    """Makes a call, and returns its exit code. A native task cannot be saved, so yields have no effect."""
-    steps = call.make()
-    while True:
-        try:
-            next(steps)
-        except StopIteration as end:
-            call.stdout.flush()
-            return int(end.value)
-
-
-def swap(state: bytes) -> bytes:
-    """Replaces the state behind this thread's random bytes and clocks, and returns the old one."""
-    old = saved()
-    libc.sheaf_restore(state)
-    return old
-
-
-def saved() -> bytes:
-    state = ctypes.create_string_buffer(STATE_BYTES)
-    libc.sheaf_save(state)
-    return state.raw
 
 
 class Ambient(_ambient.Ambient):

@@ -13,13 +13,11 @@ import os
 import sys
 from collections.abc import Callable, Generator, Iterator
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _batch
+from ._call import Call
 from ._inert import Reach
-
-if TYPE_CHECKING:
-    from ._task import Call
 
 CALLS_PER_STEP = 64  # between two chances to save the task, while no rewind is needed
 MAX_IMPORTS = 32  # in one note; the next call reports the rest

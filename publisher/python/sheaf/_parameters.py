@@ -14,7 +14,7 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping
 from enum import Enum
 from typing import Any
 
-from . import _values
+from . import _records, _values
 from ._errors import CannotTravel
 
 MAX_TASKS = 2_000_000  # rows of a table
@@ -35,7 +35,7 @@ def axis(name: str, values: Any, for_function: bool) -> list[Any]:
     single = isinstance(values, (str, bytes, bytearray, Mapping, Enum)) or getattr(values, "ndim", 1) == 0
     if _values.model_library(type(values), ()):  # a forest, or a sequence of layers
         single = single or hasattr(values, "get_params") or hasattr(values, "state_dict")
-    if single or _values.fields(values) or not isinstance(values, Iterable):
+    if single or _records.fields(values) or not isinstance(values, Iterable):
         return [values]
     items = listed(values)
     if not items:

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from . import _decoder, _task, _values
+from . import _call, _decoder, _values
 from ._columns import data_frame
 from ._errors import Error, Stopped
 from ._followed import Followed, Plot
@@ -35,7 +35,7 @@ class Round(Mapping[str, Any]):
         """Returns the state after this round, fetching it on every call."""
         run = self._run
         folders = [] if run._server else sorted(Path(run.id).glob(f"steps/*/{self.number:05}"))
-        text = reduced(str(folders[-1]) if folders else self._job, run._server, _task.STATE)
+        text = reduced(str(folders[-1]) if folders else self._job, run._server, _call.STATE)
         if _values.HEADER not in text:
             raise Error(
                 f"round {self.number} of {run.name} produced no Python state; download its files with sheaf job fetch"

@@ -12,7 +12,7 @@ from ._job import Job, check_call
 from ._luggage import name_of
 from ._stack import Stack
 
-START = "--start"  # the option of `_task` that names the first state
+START = "--start"  # the option of `_call` that names the first state
 MAX_TASKS = 4096  # that one reduction reads
 MAX_ROUNDS = 10_000
 

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
-from . import _decoder, _values
+from . import _decoder, _records, _values
 from ._errors import TaskError, TravelWarning, task_error, warn
 from ._luggage import name_of
 from ._stack import LIBRARIES
@@ -89,7 +89,7 @@ class Row(Mapping[str, Any]):
             self._result, self.stdout = _decoder.loads(self.stdout, classes, self._losses), ""
             named = isinstance(self._result, dict) and not isinstance(self._result, Counter)
             named = named and all(isinstance(key, str) for key in self._result)
-            columns = self._result if named else _values.fields(self._result) or {"value": self._result}
+            columns = self._result if named else _records.fields(self._result) or {"value": self._result}
         else:
             special = re.compile(r"[+-]?(nan|inf|infinity)", re.IGNORECASE)  # JSON has no such numbers
             columns = {k: float(v) if isinstance(v, str) and special.fullmatch(v) else v for k, v in printed.items()}

@@ -19,8 +19,10 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Collection, Iterator, Mapping
 from enum import Enum
 from importlib import import_module
-from types import MemberDescriptorType, ModuleType, SimpleNamespace
+from types import MemberDescriptorType, ModuleType
 from typing import Any
+
+from ._records import fields
 
 HEADER = "# returned by a Python function\n"
 TYPES = "# types: "
@@ -139,17 +141,6 @@ def model_library(kind: type, own: Collection[type]) -> str | None:
         top, is_mixin = module.partition(".")[0], module.startswith(("sklearn.base", "sklearn.utils."))
         if top in INSTEAD and cls not in own and not is_mixin and not record_module(class_name(cls)):
             return top
-    return None
-
-
-def fields(value: Any) -> dict[str, Any] | None:
-    """The attributes of a named tuple, a data class or a namespace."""
-    if isinstance(value, SimpleNamespace):
-        return vars(value)
-    if isinstance(value, tuple):
-        return dict(zip(value._fields, value)) if hasattr(value, "_fields") else None
-    if hasattr(type(value), "__dataclass_fields__"):
-        return {f.name: getattr(value, f.name) for f in import_module("dataclasses").fields(value)}
     return None
 
 

@@ -54,7 +54,7 @@ def serve():
         import_module("sheaf._steps")  # while the first job's directory exists
         if os.fork() == 0:
             signal.alarm(PATIENCE)
-            task.INPUTS, sys.argv[1:] = folder + "/", args
+            import_module("sheaf._call").INPUTS, sys.argv[1:] = folder + "/", args
             print(json.dumps(run_task(task)), flush=True)
             os._exit(0)
         if os.wait()[1]:
