@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/commons/bills"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -41,7 +42,7 @@ func (c *BillCommand) Run(a *app) error {
 			return c.ofChain(a, r, j)
 		}
 	}
-	found, err := r.Terms(a.Context, id)
+	found, err := bills.Find(a.Context, r, id)
 	if err != nil {
 		return withExitCode(err)
 	}
@@ -57,7 +58,7 @@ func (c *BillCommand) Run(a *app) error {
 	return nil
 }
 
-func showTerms(a *app, t *publiclog.Terms, explain bool) {
+func showTerms(a *app, t *bills.Terms, explain bool) {
 	g, b := t.Agreement, t.Bill
 	a.Say("Job %s of project %s, class %s", g.Job, g.Project, g.Class)
 	a.Item("agreed", "the prices of policy %d; each task %s.", g.Policy, cli.CheckText(g.Replicate, g.Bound, false, g.TrustedSites))
@@ -143,7 +144,7 @@ func billRows(p *charter.Prices, b *protocol.AnnouncedBill) [][]string {
 
 // ofChain prints a chain's bill, with one row for each step.
 func (c *BillCommand) ofChain(a *app, r *publiclog.Reader, j protocol.JobView) error {
-	sum, err := r.ChainBill(a.Context, j)
+	sum, err := bills.OfChain(a.Context, r, j)
 	if err != nil {
 		return withExitCode(err)
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
+	"github.com/sheafgrid/sheaf/addons/commons/bills"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -42,7 +42,7 @@ func TestBillSays(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.terms.Prices, c.bill.Counted, c.bill.Bill = prices, c.counted, prices.Bill(c.counted)
-			terms := &publiclog.Terms{Agreement: &c.terms, Bill: &c.bill, Ended: c.ended}
+			terms := &bills.Terms{Agreement: &c.terms, Bill: &c.bill, Ended: c.ended}
 			var b bytes.Buffer
 			showTerms(&app{Stdout: &b}, terms, true)
 			got := strings.Join(strings.Fields(b.String()), " ")

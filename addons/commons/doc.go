@@ -13,5 +13,5 @@
 //
 // Unit tests give the audit forged log entries, and ask for quotes from partners that lie or hang. In cmd/sheaf, other
 // tests tamper with a cluster's log, and the scripts commons, log, shares, sites and partners_operator run the commands
-// against real coordinators.
+// against real coordinators. Package logcopy is tested against the log's server, in coordinator/ledgerlog.
 package commons

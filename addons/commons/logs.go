@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/commons/logcopy"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/remote"
@@ -68,13 +69,13 @@ func (f *sourceFlags) files(a *app) (publiclog.Source, error) {
 // locate looks for the log in a directory, at a cluster, or on a web server that has a copy.
 func (f *sourceFlags) locate(a *app) (_ publiclog.Source, err error) {
 	if f.Dir != "" {
-		return publiclog.Folder(f.Dir), nil
+		return logcopy.Folder(f.Dir), nil
 	}
 	if f.session, err = f.Reader(a); err == nil {
 		return f.session.Log(), nil
 	}
 	if len(f.Server) == 1 && !errors.Is(err, remote.ErrUnreachable) {
-		web := publiclog.Web{URL: strings.TrimRight(f.Server[0], "/") + "/", Timeout: f.Timeout}
+		web := logcopy.Web{URL: strings.TrimRight(f.Server[0], "/") + "/", Timeout: f.Timeout}
 		allowed := strings.HasPrefix(web.URL, "https://") || f.PlainHTTP || remote.IsLoopback(web.URL)
 		if allowed && web.HasLog(a.Context) {
 			return web, nil

@@ -1,8 +1,8 @@
 package commons
 
 import (
+	"github.com/sheafgrid/sheaf/addons/commons/logcopy"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
-	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -31,7 +31,7 @@ func (c *mirrorCommand) Run(a *app) error {
 		return err
 	}
 	tell, end := a.Progress()
-	m, err := publiclog.Mirror(a.Context, files, from.Key, publiclog.Folder(c.To), tell)
+	m, err := logcopy.Mirror(a.Context, files, from.Key, logcopy.Folder(c.To), tell)
 	end()
 	if err != nil {
 		return withExitCode(err)

@@ -8,19 +8,20 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/commons/logcopy"
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
 
-func mirror(t *testing.T, log *ledgerlog.Log, dir string, change func(string, []byte) []byte) (publiclog.Mirrored, error) {
+func mirror(t *testing.T, log *ledgerlog.Log, dir string, change func(string, []byte) []byte) (logcopy.Mirrored, error) {
 	t.Helper()
 	key, err := log.Key()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return publiclog.Mirror(t.Context(), source{log, change}, key, publiclog.Folder(dir), func(uint64, uint64) {})
+	return logcopy.Mirror(t.Context(), source{log, change}, key, logcopy.Folder(dir), func(uint64, uint64) {})
 }
 
 // expectFault wants an error that names what is wrong.
@@ -45,14 +46,14 @@ func TestMirrorIsALog(t *testing.T) {
 			t.Fatalf("the copy had %d entries, %v; want %d", m.Before, err, had)
 		}
 		had = m.Size
-		r, err := publiclog.Open(t.Context(), publiclog.Folder(dir), key)
+		r, err := publiclog.Open(t.Context(), logcopy.Folder(dir), key)
 		if err != nil || r.Size != had {
 			t.Fatalf("the copy is read as %+v, %v", r, err)
 		}
 		readAll(t, r, key)
 	}
 	again := t.TempDir()
-	if _, err := publiclog.Mirror(t.Context(), publiclog.Folder(dir), key, publiclog.Folder(again), func(uint64, uint64) {}); err != nil {
+	if _, err := logcopy.Mirror(t.Context(), logcopy.Folder(dir), key, logcopy.Folder(again), func(uint64, uint64) {}); err != nil {
 		t.Error(err)
 	}
 	if parts, _ := filepath.Glob(filepath.Join(dir, "tile", "*", "*.p")); len(parts) != 3 {
@@ -77,10 +78,10 @@ func TestMirrorGoesOn(t *testing.T) {
 		return b
 	}
 	key, _ := log.Key()
-	if _, err := publiclog.Mirror(ctx, source{log, count}, key, publiclog.Folder(dir), func(uint64, uint64) {}); err == nil {
+	if _, err := logcopy.Mirror(ctx, source{log, count}, key, logcopy.Folder(dir), func(uint64, uint64) {}); err == nil {
 		t.Fatal("it was not interrupted")
 	}
-	if _, err := publiclog.Open(t.Context(), publiclog.Folder(dir), key); err == nil {
+	if _, err := publiclog.Open(t.Context(), logcopy.Folder(dir), key); err == nil {
 		t.Error("half a copy can be read as a log")
 	}
 	if _, err := mirror(t, log, dir, count); err != nil || read != 5 {
@@ -121,7 +122,7 @@ func TestMirrorKeepsWhatContradicts(t *testing.T) {
 		if !strings.Contains(e, "500-") {
 			continue
 		}
-		r, err := publiclog.Open(t.Context(), publiclog.Folder(e), key)
+		r, err := publiclog.Open(t.Context(), logcopy.Folder(e), key)
 		if err == nil {
 			err = r.Entries(t.Context(), 300, 301, func(uint64, []byte) error { return nil })
 		}

@@ -23,8 +23,9 @@ const TileHeight = 8
 
 // The paths of a log, below its prefix.
 const (
-	pathCheckpoint = "checkpoint"
-	pathTiles      = "tile/"
+	PathCheckpoint = "checkpoint"
+	PathKey        = "key"
+	PathTiles      = "tile/"
 )
 
 // ParseTile parses a path below "tile/". Package tlog's paths differ: they include the height, and call entries "data".
@@ -37,8 +38,8 @@ func ParseTile(path string) (tlog.Tile, error) {
 	return tlog.ParseTilePath("tile/8/" + path)
 }
 
-// tilePath is the reverse of ParseTile.
-func tilePath(t tlog.Tile) string {
+// TilePath is the reverse of ParseTile.
+func TilePath(t tlog.Tile) string {
 	path := strings.TrimPrefix(t.Path(), "tile/8/")
 	if rest, ok := strings.CutPrefix(path, "data/"); ok {
 		path = "entries/" + rest
@@ -63,15 +64,15 @@ const maxSize = 1 << 48 // entries; a larger log would overflow the indexes of i
 func parseCheckpoint(text string) (c Checkpoint, err error) {
 	lines := strings.SplitN(text, "\n", 4)
 	if len(lines) < 4 {
-		return c, wrong(FaultCheckpoint, "expected three lines, got %d", len(lines)-1)
+		return c, Wrongf(FaultCheckpoint, "expected three lines, got %d", len(lines)-1)
 	}
 	size, err := strconv.ParseInt(lines[1], 10, 64)
 	if err != nil || size < 0 || size > maxSize || strconv.FormatInt(size, 10) != lines[1] {
-		return c, wrong(FaultCheckpoint, "%q is not a valid entry count", lines[1])
+		return c, Wrongf(FaultCheckpoint, "%q is not a valid entry count", lines[1])
 	}
 	root, err := base64.StdEncoding.Strict().DecodeString(lines[2])
 	if err != nil || len(root) != len(c.Root) {
-		return c, wrong(FaultCheckpoint, "%q is not a valid root hash", lines[2])
+		return c, Wrongf(FaultCheckpoint, "%q is not a valid root hash", lines[2])
 	}
 	return Checkpoint{Origin: lines[0], Size: uint64(size), Root: task.Digest(root)}, nil
 }
@@ -91,19 +92,19 @@ func OpenCheckpoint(signed []byte, key string) (c Checkpoint, err error) {
 	n, err := note.Open(signed, note.VerifierList(verifier))
 	if u, ok := errors.AsType[*note.UnverifiedNoteError](err); ok {
 		if origin, _, _ := strings.Cut(u.Note.Text, "\n"); origin != verifier.Name() {
-			return c, wrong(FaultOther, "the checkpoint is for the log %.100q, but the key is for %s", origin, verifier.Name())
+			return c, Wrongf(FaultOther, "the checkpoint is for the log %.100q, but the key is for %s", origin, verifier.Name())
 		}
 	}
 	if err != nil {
-		return c, wrong(FaultSignature, "not a checkpoint signed by the key %s+%08x: %w", verifier.Name(), verifier.KeyHash(), err)
+		return c, Wrongf(FaultSignature, "not a checkpoint signed by the key %s+%08x: %w", verifier.Name(), verifier.KeyHash(), err)
 	}
 	// Package note ignores the padding bits of base64.
 	if _, err := base64.StdEncoding.Strict().DecodeString(n.Sigs[0].Base64); err != nil {
-		return c, wrong(FaultSignature, "the checkpoint's signature was modified: %w", err)
+		return c, Wrongf(FaultSignature, "the checkpoint's signature was modified: %w", err)
 	}
 	c, err = parseCheckpoint(n.Text)
 	if err == nil && c.Origin != verifier.Name() {
-		err = wrong(FaultOther, "the checkpoint is for %s, but the key is for %s", c.Origin, verifier.Name())
+		err = Wrongf(FaultOther, "the checkpoint is for %s, but the key is for %s", c.Origin, verifier.Name())
 	}
 	return c, err
 }

@@ -15,7 +15,7 @@ func FuzzParseTile(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again := tilePath(tile); again != path || tile.N < 0 || tile.W < 1 || tile.W > 256 || tile.L < -1 {
+		if again := TilePath(tile); again != path || tile.N < 0 || tile.W < 1 || tile.W > 256 || tile.L < -1 {
 			t.Errorf("%q is read as %+v, whose path is %q", path, tile, again)
 		}
 	})

@@ -36,21 +36,21 @@ func OpenDocument(signed []byte, heading string, content any, key func() string)
 	body, hasHeading := strings.CutPrefix(text, heading+"\n")
 	switch {
 	case !hasHeading:
-		return wrong(FaultSignature, "the document does not start with the line %q", heading)
+		return Wrongf(FaultSignature, "the document does not start with the line %q", heading)
 	case !isNote:
-		return wrong(FaultSignature, "the document has no signature; it may be truncated")
+		return Wrongf(FaultSignature, "the document has no signature; it may be truncated")
 	}
 	err := json.Unmarshal([]byte(body), content)
 	if err != nil {
-		return wrong(FaultSignature, "the document is damaged: %w", err)
+		return Wrongf(FaultSignature, "the document is damaged: %w", err)
 	}
 	verifier, err := note.NewVerifier(strings.TrimSpace(key()))
 	if err != nil {
-		return wrong(FaultSignature, "%.100q is not a valid log key", key())
+		return Wrongf(FaultSignature, "%.100q is not a valid log key", key())
 	}
 	n, err := note.Open(signed, note.VerifierList(verifier))
 	if err != nil || n.Text != text+"\n" {
-		return wrong(FaultSignature, "the document was modified, or was not signed with the key %.100q", key())
+		return Wrongf(FaultSignature, "the document was modified, or was not signed with the key %.100q", key())
 	}
 	return nil
 }

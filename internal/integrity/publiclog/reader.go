@@ -21,7 +21,7 @@ type Source interface {
 	Read(ctx context.Context, path string, limit int64) ([]byte, error)
 }
 
-const maxCheckpoint = 64 << 10 // bounds a checkpoint with its signatures, in bytes
+const MaxCheckpoint = 64 << 10 // bounds a checkpoint with its signatures, in bytes
 
 // Reader reads a log as of one checkpoint, and verifies every entry that it returns.
 type Reader struct {
@@ -35,7 +35,7 @@ type Reader struct {
 
 // Open reads the newest checkpoint of a log and checks it by the log's key.
 func Open(ctx context.Context, source Source, key string) (*Reader, error) {
-	signed, err := source.Read(ctx, pathCheckpoint, maxCheckpoint)
+	signed, err := source.Read(ctx, PathCheckpoint, MaxCheckpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -47,9 +47,9 @@ func Open(ctx context.Context, source Source, key string) (*Reader, error) {
 func (r *Reader) Extends(ctx context.Context, old Checkpoint) error {
 	switch {
 	case old.Origin != r.Origin:
-		return wrong(FaultOther, "the earlier checkpoint is for the log %s, but this log is %s", old.Origin, r.Origin)
+		return Wrongf(FaultOther, "the earlier checkpoint is for the log %s, but this log is %s", old.Origin, r.Origin)
 	case old.Size > r.Size:
-		return wrong(FaultRewind, "it had %d entries, and now has %d", old.Size, r.Size)
+		return Wrongf(FaultRewind, "it had %d entries, and now has %d", old.Size, r.Size)
 	case old.Size == 0:
 		return nil
 	}
@@ -57,7 +57,7 @@ func (r *Reader) Extends(ctx context.Context, old Checkpoint) error {
 		return tlog.ProveTree(int64(r.Size), int64(old.Size), h)
 	})
 	if err == nil && tlog.CheckTree(proof, int64(r.Size), tlog.Hash(r.Root), int64(old.Size), tlog.Hash(old.Root)) != nil {
-		err = wrong(FaultFork, "the log's first %d entries have changed since the earlier checkpoint was signed", old.Size)
+		err = Wrongf(FaultFork, "the log's first %d entries have changed since the earlier checkpoint was signed", old.Size)
 	}
 	return err
 }
@@ -65,7 +65,7 @@ func (r *Reader) Extends(ctx context.Context, old Checkpoint) error {
 // Entries calls fn for the entries from ≤ i < to, each proved to be in the log.
 func (r *Reader) Entries(ctx context.Context, from, to uint64, fn func(i uint64, entry []byte) error) error {
 	for to = min(to, r.Size); from < to; {
-		entries, err := r.bundle(ctx, from/protocol.BundleEntries)
+		entries, err := r.Bundle(ctx, from/protocol.BundleEntries)
 		if err != nil {
 			return err
 		}
@@ -82,8 +82,8 @@ func (r *Reader) Entries(ctx context.Context, from, to uint64, fn func(i uint64,
 	return nil
 }
 
-// bundle returns the verified entries of the bundle with the given number.
-func (r *Reader) bundle(ctx context.Context, number uint64) ([][]byte, error) {
+// Bundle returns the verified entries of the bundle with the given number.
+func (r *Reader) Bundle(ctx context.Context, number uint64) ([][]byte, error) {
 	first := number * protocol.BundleEntries
 	n := int(min(protocol.BundleEntries, r.Size-first))
 	t := tlog.Tile{H: TileHeight, L: -1, N: int64(number), W: n}
@@ -93,7 +93,7 @@ func (r *Reader) bundle(ctx context.Context, number uint64) ([][]byte, error) {
 	}
 	entries, err := protocol.SplitBundle(b)
 	if err != nil || len(entries) != width {
-		return nil, wrong(FaultBundle, "%s does not hold %d entries", pathTiles+tilePath(t), n)
+		return nil, Wrongf(FaultBundle, "%s does not hold %d entries", PathTiles+TilePath(t), n)
 	}
 	entries = entries[:n]
 	indexes := make([]int64, n)
@@ -106,24 +106,34 @@ func (r *Reader) bundle(ctx context.Context, number uint64) ([][]byte, error) {
 	}
 	for i, e := range entries {
 		if task.LeafHash(e) != task.Digest(hashes[i]) {
-			return nil, wrong(FaultEntry, "entry %d differs from the entry that was signed", first+uint64(i))
+			return nil, Wrongf(FaultEntry, "entry %d differs from the entry that was signed", first+uint64(i))
 		}
 	}
 	return entries, nil
 }
 
+// Tile returns the verified hashes of a tile.
+func (r *Reader) Tile(ctx context.Context, t tlog.Tile) ([]byte, error) {
+	return prove(ctx, r, func(h tlog.HashReader) ([]byte, error) { return tlog.ReadTileData(t, h) })
+}
+
+// RootAt returns the root hash that the log had at an earlier size.
+func (r *Reader) RootAt(ctx context.Context, size int64) (tlog.Hash, error) {
+	return prove(ctx, r, func(h tlog.HashReader) (tlog.Hash, error) { return tlog.TreeHash(size, h) })
+}
+
 // file reads a tile or a bundle, and returns how many hashes or entries it should have. If a partial file is gone, it
 // reads the full file instead.
 func (r *Reader) file(ctx context.Context, t tlog.Tile, limit int64) (b []byte, width int, err error) {
-	path := pathTiles + tilePath(t)
+	path := PathTiles + TilePath(t)
 	b, err = r.source.Read(ctx, path, limit)
 	if whole := (tlog.Tile{H: t.H, L: t.L, N: t.N, W: 1 << TileHeight}); errors.Is(err, fs.ErrNotExist) && t != whole {
-		if b, err = r.source.Read(ctx, pathTiles+tilePath(whole), max(limit, tlog.HashSize<<TileHeight)); err == nil {
+		if b, err = r.source.Read(ctx, PathTiles+TilePath(whole), max(limit, tlog.HashSize<<TileHeight)); err == nil {
 			return b, whole.W, nil
 		}
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		err = wrong(FaultMissing, "the checkpoint needs %s: %w", path, err)
+		err = Wrongf(FaultMissing, "the checkpoint needs %s: %w", path, err)
 	}
 	return b, t.W, err
 }
@@ -136,7 +146,7 @@ func prove[T any](ctx context.Context, r *Reader, fn func(tlog.HashReader) (T, e
 	case t.failed != nil:
 		return v, t.failed // a read error says nothing about the hashes
 	case err != nil:
-		return v, wrong(FaultTile, "its tiles do not match the signed root hash: %w", err)
+		return v, Wrongf(FaultTile, "its tiles do not match the signed root hash: %w", err)
 	}
 	return v, nil
 }
@@ -195,7 +205,7 @@ func (r *Reader) Prove(ctx context.Context, i uint64) (*Proof, error) {
 	if i >= r.Size {
 		return nil, fmt.Errorf("the log has only %d entries, so there is no entry %d", r.Size, i)
 	}
-	entries, err := r.bundle(ctx, i/protocol.BundleEntries)
+	entries, err := r.Bundle(ctx, i/protocol.BundleEntries)
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +234,7 @@ func OpenProof(text []byte, key string) (*Proof, error) {
 	}
 	leaf := tlog.Hash(task.LeafHash(p.Entry))
 	if p.Index >= p.Size || tlog.CheckRecord(p.hashes, int64(p.Size), tlog.Hash(p.Root), int64(p.Index), leaf) != nil {
-		return nil, wrong(FaultProof, "the inclusion proof for entry %d is invalid", p.Index)
+		return nil, Wrongf(FaultProof, "the inclusion proof for entry %d is invalid", p.Index)
 	}
 	return p, nil
 }
@@ -234,7 +244,7 @@ func parseProof(text string) (*Proof, error) {
 	head, signed, _ := strings.Cut(text, "\n\n")
 	lines := strings.Split(head, "\n")
 	bad := func(what string) (*Proof, error) {
-		return nil, wrong(FaultProof, "%s", what)
+		return nil, Wrongf(FaultProof, "%s", what)
 	}
 	if len(lines) < 3 || lines[0] != proofBegins {
 		return bad("the proof does not begin with " + proofBegins)
@@ -284,8 +294,8 @@ type Wrong struct {
 	cause error
 }
 
-// wrong returns a Wrong. Errors that the format wraps stay wrapped.
-func wrong(fault, format string, args ...any) error {
+// Wrongf returns a Wrong. Errors that the format wraps stay wrapped.
+func Wrongf(fault, format string, args ...any) error {
 	return &Wrong{fault, fmt.Errorf(format, args...)}
 }
 
@@ -299,6 +309,6 @@ func (w *Wrong) Unwrap() []error { return []error{ErrWrong, w.cause} }
 
 // ReadKey returns the key that is stored beside a log.
 func ReadKey(ctx context.Context, source Source) (string, error) {
-	b, err := source.Read(ctx, pathKey, 1<<10)
+	b, err := source.Read(ctx, PathKey, 1<<10)
 	return strings.TrimSpace(string(b)), err
 }

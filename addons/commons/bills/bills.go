@@ -1,10 +1,12 @@
-package publiclog
+// Package bills finds the bills of jobs and chains in a public log, and checks them against the agreed prices.
+package bills
 
 import (
 	"context"
 	"errors"
 	"fmt"
 
+	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -19,8 +21,8 @@ type Terms struct {
 	OK        bool                         `json:"ok"`        // Check finds no error
 }
 
-// Terms returns the terms of each job. It reads the log backwards until it has found all their agreements.
-func (r *Reader) Terms(ctx context.Context, jobs ...task.JobID) (map[task.JobID]*Terms, error) {
+// Find returns the terms of each job. It reads the log backwards until it has found all their agreements.
+func Find(ctx context.Context, r *publiclog.Reader, jobs ...task.JobID) (map[task.JobID]*Terms, error) {
 	terms := map[task.JobID]*Terms{}
 	for _, job := range jobs {
 		terms[job] = &Terms{}
@@ -67,8 +69,8 @@ func (t *Terms) Check() error {
 	return nil
 }
 
-// ChainBill is the sum of the bills of a chain's jobs.
-type ChainBill struct {
+// Chain is the sum of the bills of a chain's jobs.
+type Chain struct {
 	Job    task.JobID   `json:"job"`
 	Bill   charter.Bill `json:"bill"`
 	Billed int          `json:"billed"` // jobs that have ended
@@ -76,22 +78,22 @@ type ChainBill struct {
 	Jobs   []*Terms     `json:"jobs"`   // excluding reused jobs
 	OK     bool         `json:"ok"`     // each bill follows from its agreement
 
-	Steps []StepBill `json:"-"`
-	Ran   int        `json:"-"` // jobs that were not reused
-	Wrong error      `json:"-"` // describes the first incorrect bill
+	Steps []Step `json:"-"`
+	Ran   int    `json:"-"` // jobs that were not reused
+	Wrong error  `json:"-"` // describes the first incorrect bill
 }
 
-// StepBill is one step's part of a ChainBill.
-type StepBill struct {
+// Step is one step's part of a Chain.
+type Step struct {
 	Reused  int // jobs
 	Credits uint64
 }
 
-// ChainBill checks and adds up the bills of a chain's jobs.
-func (r *Reader) ChainBill(ctx context.Context, j protocol.JobView) (*ChainBill, error) {
-	sum := &ChainBill{Job: j.Job, Reused: j.Chain.Reused, Jobs: []*Terms{}, Steps: make([]StepBill, len(j.Chain.Steps)), OK: true}
+// OfChain checks and adds up the bills of a chain's jobs.
+func OfChain(ctx context.Context, r *publiclog.Reader, j protocol.JobView) (*Chain, error) {
+	sum := &Chain{Job: j.Job, Reused: j.Chain.Reused, Jobs: []*Terms{}, Steps: make([]Step, len(j.Chain.Steps)), OK: true}
 	var ids []task.JobID
-	var steps []*StepBill // of each ID
+	var steps []*Step // of each ID
 	for i, s := range j.Chain.Steps {
 		for _, round := range s.Rounds {
 			if round.Reused {
@@ -101,7 +103,7 @@ func (r *Reader) ChainBill(ctx context.Context, j protocol.JobView) (*ChainBill,
 			}
 		}
 	}
-	terms, err := r.Terms(ctx, ids...)
+	terms, err := Find(ctx, r, ids...)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +116,7 @@ func (r *Reader) ChainBill(ctx context.Context, j protocol.JobView) (*ChainBill,
 	return sum, nil
 }
 
-func (c *ChainBill) add(t *Terms, step *StepBill) {
+func (c *Chain) add(t *Terms, step *Step) {
 	c.Jobs = append(c.Jobs, t)
 	if t.Bill != nil {
 		sum, b := &c.Bill, t.Bill.Bill

@@ -1,4 +1,4 @@
-package publiclog
+package logcopy
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"net/http"
 	"time"
+
+	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 )
 
 // Web is a copy of a log on an ordinary web server.
@@ -18,7 +20,7 @@ type Web struct {
 
 // HasLog reports whether the server has a file that looks like a signed checkpoint.
 func (w Web) HasLog(ctx context.Context) bool {
-	b, err := w.Read(ctx, pathCheckpoint, maxCheckpoint)
+	b, err := w.Read(ctx, publiclog.PathCheckpoint, publiclog.MaxCheckpoint)
 	return err == nil && bytes.Contains(b, []byte("\n\n— "))
 }
 

@@ -1,4 +1,5 @@
-package publiclog
+// Package logcopy makes verified copies of a cluster's public log, and reads them from a directory or a web server.
+package logcopy
 
 import (
 	"context"
@@ -15,13 +16,13 @@ import (
 	"golang.org/x/mod/sumdb/tlog"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // Files of a copy beside those of the log.
 const (
-	pathKey      = "key"
 	pathNext     = "checkpoint.next" // the checkpoint of an unfinished copy
 	pathLock     = "mirror.lock"
 	pathEvidence = "evidence/" // files from the log that contradict the copy
@@ -29,7 +30,7 @@ const (
 
 // Mirrored is the result of Mirror.
 type Mirrored struct {
-	*Reader
+	*publiclog.Reader
 	Before uint64 // entries that the copy had
 }
 
@@ -38,7 +39,7 @@ type Mirrored struct {
 //
 // If the log contradicts the copy, the copy is left unchanged, and the evidence is saved in a subdirectory that the
 // error names.
-func Mirror(ctx context.Context, source Source, key string, dir Folder, tell func(done, all uint64)) (m Mirrored, err error) {
+func Mirror(ctx context.Context, source publiclog.Source, key string, dir Folder, tell func(done, all uint64)) (m Mirrored, err error) {
 	if err := fsutil.MkdirAllSync(string(dir), 0o755); err != nil {
 		return m, err
 	}
@@ -50,25 +51,25 @@ func Mirror(ctx context.Context, source Source, key string, dir Folder, tell fun
 	if err := dir.claim(ctx, key); err != nil {
 		return m, err
 	}
-	seen := &recorder{source, map[string][]byte{pathKey: []byte(key + "\n")}}
-	if m.Reader, err = Open(ctx, seen, key); err != nil {
+	seen := &recorder{source, map[string][]byte{publiclog.PathKey: []byte(key + "\n")}}
+	if m.Reader, err = publiclog.Open(ctx, seen, key); err != nil {
 		return m, err
 	}
 	from, err := dir.resume(ctx, &m, key)
-	if errors.Is(err, ErrWrong) {
+	if errors.Is(err, publiclog.ErrWrong) {
 		return m, fmt.Errorf("%w; %w", err, dir.saveEvidence(seen, m.Checkpoint))
 	}
 	if err != nil {
 		return m, err
 	}
-	m.source = source
+	seen.files = nil // no evidence is needed
 	if err := dir.replace(pathNext, m.Signed); err != nil {
 		return m, err
 	}
 	if err := dir.copy(ctx, m.Reader, from, m.Before, tell); err != nil {
 		return m, err
 	}
-	if err := dir.replace(pathCheckpoint, m.Signed); err != nil {
+	if err := dir.replace(publiclog.PathCheckpoint, m.Signed); err != nil {
 		return m, err
 	}
 	return m, errors.Join(dir.remove(pathNext), dir.tidy(m.Before, m.Size))
@@ -76,17 +77,17 @@ func Mirror(ctx context.Context, source Source, key string, dir Folder, tell fun
 
 // claim stores the key in a new directory, or checks that an existing copy has the same key.
 func (f Folder) claim(ctx context.Context, key string) error {
-	b, err := f.Read(ctx, pathKey, maxCheckpoint)
+	b, err := f.Read(ctx, publiclog.PathKey, publiclog.MaxCheckpoint)
 	switch had := strings.TrimSpace(string(b)); {
 	case errors.Is(err, fs.ErrNotExist):
-		if f.has(pathCheckpoint) || f.has(pathTiles) {
-			return fmt.Errorf("%s contains a log, but no %s file to identify it; specify an empty directory", f, pathKey)
+		if f.has(publiclog.PathCheckpoint) || f.has(publiclog.PathTiles) {
+			return fmt.Errorf("%s contains a log, but no %s file to identify it; specify an empty directory", f, publiclog.PathKey)
 		}
-		return f.replace(pathKey, []byte(key+"\n"))
+		return f.replace(publiclog.PathKey, []byte(key+"\n"))
 	case err != nil:
 		return err
 	case had != key:
-		return wrong(FaultOther, "%s contains the log with the key %s, but this log has the key %s. A cluster's log gets a new key after a restore from a backup: copy the new log into a separate directory", f, had, key)
+		return publiclog.Wrongf(publiclog.FaultOther, "%s contains the log with the key %s, but this log has the key %s. A cluster's log gets a new key after a restore from a backup: copy the new log into a separate directory", f, had, key)
 	}
 	return nil
 }
@@ -94,26 +95,26 @@ func (f Folder) claim(ctx context.Context, key string) error {
 // resume checks that the log extends both the copy and any interrupted update of the copy. It returns the first bundle
 // that may be missing.
 func (f Folder) resume(ctx context.Context, m *Mirrored, key string) (from uint64, err error) {
-	for _, name := range []string{pathCheckpoint, pathNext} {
-		signed, err := f.Read(ctx, name, maxCheckpoint)
+	for _, name := range []string{publiclog.PathCheckpoint, pathNext} {
+		signed, err := f.Read(ctx, name, publiclog.MaxCheckpoint)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err != nil {
 			return 0, err
 		}
-		old, err := OpenCheckpoint(signed, key)
+		old, err := publiclog.OpenCheckpoint(signed, key)
 		if err != nil {
 			return 0, fmt.Errorf("%s: %w", f.path(name), err)
 		}
 		if err := f.checkExtends(ctx, m.Reader, old, key); err != nil {
 			return 0, err
 		}
-		if name == pathCheckpoint {
+		if name == publiclog.PathCheckpoint {
 			m.Before, from = old.Size, old.Size/protocol.BundleEntries
 			continue
 		}
-		for from < old.Size/protocol.BundleEntries && f.has(pathTiles+tilePath(bundleTile(from))) {
+		for from < old.Size/protocol.BundleEntries && f.has(tileFile(bundleTile(from))) {
 			from++
 		}
 	}
@@ -121,39 +122,39 @@ func (f Folder) resume(ctx context.Context, m *Mirrored, key string) (from uint6
 }
 
 // checkExtends is like Reader.Extends, but its error names the first entry that changed, if possible.
-func (f Folder) checkExtends(ctx context.Context, now *Reader, old Checkpoint, key string) error {
+func (f Folder) checkExtends(ctx context.Context, now *publiclog.Reader, old publiclog.Checkpoint, key string) error {
 	err := now.Extends(ctx, old)
-	if !errors.Is(err, ErrWrong) || !f.has(pathCheckpoint) {
+	if !errors.Is(err, publiclog.ErrWrong) || !f.has(publiclog.PathCheckpoint) {
 		return err
 	}
-	before, wrongCopy := Open(ctx, f, key)
+	before, wrongCopy := publiclog.Open(ctx, f, key)
 	if wrongCopy != nil {
 		return err
 	}
 	i, unread := firstDifference(ctx, before, now)
 	if unread == nil && i < min(before.Size, now.Size) {
-		return wrong(FaultFork, "entry %d has changed. The log had %d entries before and has %d now, and both versions are signed", i, before.Size, now.Size)
+		return publiclog.Wrongf(publiclog.FaultFork, "entry %d has changed. The log had %d entries before and has %d now, and both versions are signed", i, before.Size, now.Size)
 	}
 	return err
 }
 
 // firstDifference finds the first entry that differs in two logs, or the size of the smaller one.
-func firstDifference(ctx context.Context, a, b *Reader) (i uint64, err error) {
-	root := func(r *Reader, n int) tlog.Hash {
-		h, failed := prove(ctx, r, func(reader tlog.HashReader) (tlog.Hash, error) { return tlog.TreeHash(int64(n), reader) })
+func firstDifference(ctx context.Context, a, b *publiclog.Reader) (i uint64, err error) {
+	root := func(r *publiclog.Reader, n int) tlog.Hash {
+		h, failed := r.RootAt(ctx, int64(n))
 		err = errors.Join(err, failed)
 		return h
 	}
 	n := sort.Search(int(min(a.Size, b.Size)), func(n int) bool { return root(a, n+1) != root(b, n+1) })
 	if err == nil && uint64(n) < min(a.Size, b.Size) { // read the entry, so that the evidence includes it
-		_, err = b.bundle(ctx, uint64(n)/protocol.BundleEntries)
+		_, err = b.Bundle(ctx, uint64(n)/protocol.BundleEntries)
 	}
 	return uint64(n), err
 }
 
-func (f Folder) copy(ctx context.Context, r *Reader, from, before uint64, tell func(done, all uint64)) error {
+func (f Folder) copy(ctx context.Context, r *publiclog.Reader, from, before uint64, tell func(done, all uint64)) error {
 	for n := from; n*protocol.BundleEntries < r.Size; n++ {
-		entries, err := r.bundle(ctx, n)
+		entries, err := r.Bundle(ctx, n)
 		if err != nil {
 			return err
 		}
@@ -164,46 +165,48 @@ func (f Folder) copy(ctx context.Context, r *Reader, from, before uint64, tell f
 		}
 		t := bundleTile(n)
 		t.W = len(entries)
-		if err := f.add(pathTiles+tilePath(tlog.Tile{H: TileHeight, N: t.N, W: t.W}), hashes); err != nil {
+		if err := f.add(tileFile(tlog.Tile{H: publiclog.TileHeight, N: t.N, W: t.W}), hashes); err != nil {
 			return err
 		}
-		if err := f.add(pathTiles+tilePath(t), bundle); err != nil { // written last, because resume looks only for the bundle
+		if err := f.add(tileFile(t), bundle); err != nil { // written last, because resume looks only for the bundle
 			return err
 		}
 		tell(n*protocol.BundleEntries+uint64(len(entries)), r.Size)
 	}
-	for _, t := range tlog.NewTiles(TileHeight, int64(before), int64(r.Size)) {
+	for _, t := range tlog.NewTiles(publiclog.TileHeight, int64(before), int64(r.Size)) {
 		if t.L == 0 {
 			continue
 		}
-		b, err := prove(ctx, r, func(h tlog.HashReader) ([]byte, error) { return tlog.ReadTileData(t, h) })
+		b, err := r.Tile(ctx, t)
 		if err != nil {
 			return err
 		}
-		if err := f.add(pathTiles+tilePath(t), b); err != nil {
+		if err := f.add(tileFile(t), b); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+func tileFile(t tlog.Tile) string { return publiclog.PathTiles + publiclog.TilePath(t) }
+
 // bundleTile returns package tlog's name for a full bundle.
 func bundleTile(n uint64) tlog.Tile {
-	return tlog.Tile{H: TileHeight, L: -1, N: int64(n), W: protocol.BundleEntries}
+	return tlog.Tile{H: publiclog.TileHeight, L: -1, N: int64(n), W: protocol.BundleEntries}
 }
 
 // tidy removes the partial tiles and bundles that full files have replaced.
 func (f Folder) tidy(before, size uint64) error {
-	for level := range 64/TileHeight - 1 {
-		n := before >> (TileHeight * (level + 1)) // the tile that was the last one
-		if n == size>>(TileHeight*(level+1)) {
+	for level := range 64/publiclog.TileHeight - 1 {
+		n := before >> (publiclog.TileHeight * (level + 1)) // the tile that was the last one
+		if n == size>>(publiclog.TileHeight*(level+1)) {
 			continue // and still is
 		}
 		for _, l := range []int{level, -1} {
 			if l < 0 && level > 0 {
 				continue
 			}
-			if err := f.remove(pathTiles + tilePath(tlog.Tile{H: TileHeight, L: l, N: int64(n), W: 1 << TileHeight}) + ".p"); err != nil {
+			if err := f.remove(tileFile(tlog.Tile{H: publiclog.TileHeight, L: l, N: int64(n), W: 1 << publiclog.TileHeight}) + ".p"); err != nil {
 				return err
 			}
 		}
@@ -213,7 +216,7 @@ func (f Folder) tidy(before, size uint64) error {
 
 // saveEvidence saves the files that contradict the copy in a directory that can be read as a log. It always returns an
 // error, which says where they are.
-func (f Folder) saveEvidence(seen *recorder, c Checkpoint) error {
+func (f Folder) saveEvidence(seen *recorder, c publiclog.Checkpoint) error {
 	name := path.Join(pathEvidence, fmt.Sprintf("%d-%s", c.Size, c.Root.Short()))
 	dir := Folder(f.path(name))
 	for path, b := range seen.files {
@@ -226,13 +229,13 @@ func (f Folder) saveEvidence(seen *recorder, c Checkpoint) error {
 
 // recorder remembers the files that were read from a Source.
 type recorder struct {
-	Source
-	files map[string][]byte
+	publiclog.Source
+	files map[string][]byte // set to nil to stop recording
 }
 
 func (r *recorder) Read(ctx context.Context, path string, limit int64) ([]byte, error) {
 	b, err := r.Source.Read(ctx, path, limit)
-	if err == nil {
+	if err == nil && r.files != nil {
 		r.files[path] = b
 	}
 	return b, err
@@ -249,7 +252,7 @@ func (f Folder) Read(_ context.Context, path string, limit int64) ([]byte, error
 	defer file.Close()
 	b, err := io.ReadAll(io.LimitReader(file, limit+1))
 	if err == nil && int64(len(b)) > limit {
-		err = wrong(FaultCopy, "%s is larger than %d bytes", f.path(path), limit)
+		err = publiclog.Wrongf(publiclog.FaultCopy, "%s is larger than %d bytes", f.path(path), limit)
 	}
 	return b, err
 }
@@ -274,7 +277,7 @@ func (f Folder) add(path string, b []byte) error {
 	case err != nil:
 		return err
 	case string(old) != string(b):
-		return wrong(FaultCopy, "%s differs from the log's version, and was left unchanged. If the file was corrupted on disk, remove it and try again", f.path(path))
+		return publiclog.Wrongf(publiclog.FaultCopy, "%s differs from the log's version, and was left unchanged. If the file was corrupted on disk, remove it and try again", f.path(path))
 	}
 	return nil
 }
