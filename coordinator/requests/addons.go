@@ -9,14 +9,22 @@ import (
 
 // Checks validate the formats that only add-ons understand. A request is refused if it needs a check that is nil.
 type Checks struct {
-	// Picture validates a logo or a project's picture.
-	Picture func(file []byte) error
+	Content Content
 
 	// Image decodes and validates the manifest of a container image.
 	Image func(manifest []byte) (Image, error)
 
 	// BOINC returns the programs of an application's list, or the reason why it cannot replace the current list.
 	BOINC func(context.Context, *protocol.BOINCApplication) ([]task.Digest, error)
+}
+
+// Content checks the profiles, news and pictures that the website shows. Its methods normalize text in place, and
+// return refusals.
+type Content interface {
+	Cluster(*protocol.SetProfile) error
+	Project(*protocol.SetProjectProfile) error
+	News(*protocol.NewsItem) error
+	Picture(file []byte) error
 }
 
 // Image is the manifest of a container image.
@@ -27,13 +35,6 @@ type Image interface {
 
 func unsupported(what string) error {
 	return protocol.Refuse(protocol.CodeInvalid, "this coordinator was built without support for %s; ask its operator to run the complete sheaf program", what)
-}
-
-func (c *checker) checkPicture(file []byte) error {
-	if c.Checks.Picture == nil {
-		return unsupported("pictures")
-	}
-	return invalid(c.Checks.Picture(file))
 }
 
 func (c *checker) decodeImage(manifest []byte) (Image, error) {

@@ -86,7 +86,7 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		return prepared(e, c.enrol)
 	case protocol.PurposeCreateProject:
 		return prepared(e, func(p *protocol.CreateProject) (state.Command, error) {
-			err := errors.Join(checkHandles(p.Name), checkText("description", p.Description, protocol.MaxDescription), checkText("account name", p.AccountName, 64))
+			err := errors.Join(checkHandles(p.Name), CheckText("description", p.Description, protocol.MaxDescription), CheckText("account name", p.AccountName, 64))
 			return &state.CreateProject{Request: c.q, Name: p.Name, Description: p.Description, AccountName: p.AccountName, Describe: p.Description != ""}, err
 		})
 	case protocol.PurposePublish:
@@ -97,7 +97,7 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		return prepared(e, c.submitChain)
 	case protocol.PurposeAttend:
 		return prepared(e, func(p *protocol.Attend) (state.Command, error) {
-			return &state.Attend{Request: c.q, Attend: *p}, errors.Join(checkText("project", p.Scope.Project, 64), c.raiseVersion())
+			return &state.Attend{Request: c.q, Attend: *p}, errors.Join(CheckText("project", p.Scope.Project, 64), c.raiseVersion())
 		})
 	case protocol.PurposeRule:
 		return prepared(e, c.rule)
@@ -107,9 +107,13 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		})
 	case protocol.PurposeCancel:
 		return prepared(e, c.cancel)
-	case protocol.PurposeSetProfile, protocol.PurposeChangeNews, protocol.PurposeSetProjectProfile,
-		protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan,
-		protocol.PurposeSetMinClient, protocol.PurposeServeBOINC, protocol.PurposeForget, protocol.PurposeGiveNotice, protocol.PurposeSetPicture:
+	case protocol.PurposeSetProfile, protocol.PurposeChangeNews, protocol.PurposeSetProjectProfile, protocol.PurposeSetPicture:
+		if c.Checks.Content == nil {
+			return nil, unsupported("the website")
+		}
+		return c.prepareVersioned(e)
+	case protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan,
+		protocol.PurposeSetMinClient, protocol.PurposeServeBOINC, protocol.PurposeForget, protocol.PurposeGiveNotice:
 		return c.prepareVersioned(e)
 	case protocol.PurposeSetPublishers:
 		return prepared(e, func(p *protocol.SetPublishers) (state.Command, error) {
@@ -126,7 +130,7 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 	case protocol.PurposeSetPolicy:
 		return prepared(e, func(p *protocol.SetPolicy) (state.Command, error) {
 			if err := p.Policy.Check(); err != nil && c.admin { // Apply would not say what is wrong
-				return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
+				return nil, Invalid(err)
 			}
 			return &state.SetPolicy{Request: c.q, Policy: p.Policy}, c.raiseVersion()
 		})
@@ -152,14 +156,14 @@ func (c *checker) prepareVersioned(e *protocol.Envelope) (state.Command, error) 
 	switch e.Purpose {
 	case protocol.PurposeSetOperator:
 		return prepared(e, func(p *protocol.Operator) (state.Command, error) {
-			return &state.SetOperator{Request: c.q, Operator: *p}, checkText("name", p.Name, 64)
+			return &state.SetOperator{Request: c.q, Operator: *p}, CheckText("name", p.Name, 64)
 		})
 	case protocol.PurposeReplaceOperator:
 		return prepared(e, c.replaceOperator)
 	case protocol.PurposeSetMinClient:
 		return prepared(e, func(p *protocol.SetMinClient) (state.Command, error) {
 			if _, err := protocol.ParseReleaseVersion(p.Version); err != nil && p.Version != "" {
-				return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
+				return nil, Invalid(err)
 			}
 			return &state.SetMinClient{Request: c.q, Version: p.Version}, nil
 		})
@@ -204,7 +208,7 @@ func (c *checker) enrol(p *protocol.Enrol) (state.Command, error) {
 	if !protocol.VerifyCertificate(p.Account, c.q.Key, p.Certificate) {
 		return nil, protocol.Refuse(protocol.CodeBadSignature, "account %s did not certify host %s", p.Account, c.q.Key)
 	}
-	err := errors.Join(checkText("account name", p.AccountName, 64), checkText("host name", p.HostName, 64), p.Facts.Check())
+	err := errors.Join(CheckText("account name", p.AccountName, 64), CheckText("host name", p.HostName, 64), p.Facts.Check())
 	if p.Referee != "" {
 		err = errors.Join(err, checkHandles(p.Referee))
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 func (c *checker) appear(p *protocol.Appear) (state.Command, error) {
-	name, err := parseLine("name", p.Name, protocol.MaxNameLength)
+	name, err := ParseLine("name", p.Name, protocol.MaxNameLength)
 	if err != nil {
 		return nil, err
 	}
@@ -36,8 +36,8 @@ func (c *checker) appear(p *protocol.Appear) (state.Command, error) {
 	return command, nil
 }
 
-// parseLine checks a name or title as somebody typed it, and returns it with composed accents and single spaces.
-func parseLine(what, typed string, limit int) (string, error) {
+// ParseLine checks a name or title as somebody typed it, and returns it with composed accents and single spaces.
+func ParseLine(what, typed string, limit int) (string, error) {
 	tooLong := protocol.Refuse(protocol.CodeInvalid, "%s: expected at most %d characters of UTF-8 text", what, limit)
 	if len(typed) > 16*limit || !utf8.ValidString(typed) { // before any work is spent on it
 		return "", tooLong
@@ -60,7 +60,7 @@ func ParseTeam(typed string) (key, name string, err error) {
 	if typed == "" || task.CheckHandle(typed) == nil {
 		return typed, "", nil
 	}
-	name, err = parseLine("team", typed, protocol.MaxNameLength)
+	name, err = ParseLine("team", typed, protocol.MaxNameLength)
 	if err != nil {
 		return "", "", err
 	}

@@ -39,7 +39,7 @@ func (c *checker) changePartners(p *protocol.ChangePartners) (state.Command, err
 
 func (c *checker) setClosing(p *protocol.SetClosing) (state.Command, error) {
 	if err := p.Closing.Check(); err != nil {
-		return nil, invalid(err)
+		return nil, Invalid(err)
 	}
 	return &state.SetClosing{Request: c.q, Closing: p.Closing}, c.raiseVersion()
 }

@@ -14,7 +14,7 @@ func (c *checker) rule(p *protocol.Rule) (state.Command, error) {
 	if len(p.Rulings) > protocol.MaxRulings {
 		return nil, protocol.Refuse(protocol.CodeTooLarge, "the request has %d rulings, but the limit is %d", len(p.Rulings), protocol.MaxRulings)
 	}
-	if err := cmp.Or(checkText("architecture", p.Arch, 32), checkText("CPU class", p.CPU, 64)); err != nil {
+	if err := cmp.Or(CheckText("architecture", p.Arch, 32), CheckText("CPU class", p.CPU, 64)); err != nil {
 		return nil, err
 	}
 	var stage task.StageID

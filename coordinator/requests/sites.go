@@ -12,7 +12,7 @@ import (
 // setSite checks the site's name. Apply cannot, because printable characters and letter case depend on the Go release (R3).
 func (c *checker) setSite(p *protocol.SetSite) (state.Command, error) {
 	if err := protocol.CheckSiteName(p.Name); err != nil && p.Name != "" {
-		return nil, invalid(err)
+		return nil, Invalid(err)
 	}
 	taken := false
 	c.Node.View(func(v *state.State) {

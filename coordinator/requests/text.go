@@ -15,13 +15,14 @@ import (
 func checkHandles(names ...string) error {
 	for _, name := range names {
 		if err := task.CheckHandle(name); err != nil {
-			return protocol.Refuse(protocol.CodeInvalid, "%v", err)
+			return Invalid(err)
 		}
 	}
 	return nil
 }
 
-func checkText(what, text string, limit int) error {
+// CheckText rejects text that is not printable or is longer than limit bytes. The refusal names the field as what.
+func CheckText(what, text string, limit int) error {
 	if len(text) > limit || !utf8.ValidString(text) {
 		return protocol.Refuse(protocol.CodeInvalid, "%s: expected at most %d bytes of UTF-8 text", what, limit)
 	}
@@ -35,7 +36,7 @@ func checkText(what, text string, limit int) error {
 
 // CheckName rejects a name that the public list of volunteers could not show.
 func CheckName(name string) error {
-	return errors.Join(checkText("name", name, 64), checkLegible("name", name))
+	return errors.Join(CheckText("name", name, 64), checkLegible("name", name))
 }
 
 // checkLegible rejects names that look empty, or whose stacked marks would cover neighbouring rows.
@@ -60,7 +61,7 @@ func checkReason(reason string) error {
 	if reason != "" && strings.TrimSpace(reason) == "" {
 		return protocol.Refuse(protocol.CodeInvalid, "reason: must not be blank")
 	}
-	return checkText("reason", reason, protocol.MaxReason)
+	return CheckText("reason", reason, protocol.MaxReason)
 }
 
 func checkListed(keys []task.Key) error {
@@ -68,4 +69,12 @@ func checkListed(keys []task.Key) error {
 		return protocol.Refuse(protocol.CodeTooLarge, "%d publishers listed; the limit is %d", len(keys), protocol.MaxPublishers)
 	}
 	return nil
+}
+
+// Invalid turns an error into a refusal. It returns nil for nil.
+func Invalid(err error) error {
+	if err == nil {
+		return nil
+	}
+	return protocol.Refuse(protocol.CodeInvalid, "%v", err)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/sheafgrid/sheaf/addons/commons/loans"
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/addons/site"
+	"github.com/sheafgrid/sheaf/addons/site/content"
 	"github.com/sheafgrid/sheaf/addons/site/download"
-	"github.com/sheafgrid/sheaf/addons/site/picture"
 	"github.com/sheafgrid/sheaf/coordinator/addon"
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/front"
@@ -55,7 +55,7 @@ func (a Addons) Attach(core addon.Core) addon.Hooks {
 		Routes:  []answer.Routes{website.Routes(), lending.Routes(), boinc.APIRoutes()},
 		Gateway: boinc,
 		Wrap:    gateway.AcceptDoubleSlashes,
-		Checks:  requests.Checks{Picture: picture.Check, Image: decodeImage, BOINC: boinc.CheckApplication},
+		Checks:  requests.Checks{Content: content.Checker{}, Image: decodeImage, BOINC: boinc.CheckApplication},
 		Run:     []pace.Loop{website.Run},
 	}
 	if len(a.Power) > 0 {
