@@ -175,7 +175,7 @@ func (s *Site) teamPage(r *http.Request, top web.Top) (web.Page, error) {
 
 func (s *Site) sharesPage(r *http.Request, top web.Top) (web.Page, error) {
 	past, err := s.summary.PastDays(r.Context())
-	page := web.Shares{Top: top, Waits: s.Views.Waits(), Days: past.Days}
+	page := web.Shares{Top: top, Waits: s.Waits(), Days: past.Days}
 	s.Node.View(func(v *state.State) { page.Policy, page.Today = views.Policy(v), views.Shares(v) })
 	return page, err
 }

@@ -23,7 +23,8 @@ type Config struct {
 	addon.Core
 	Downloads *download.Offer                            // the files that /give offers; may be nil
 	Lending   func(reader task.Key) protocol.LendingView // returns the figures for /partners
-	BOINC     interface{ Enabled() bool }                // may be set after New, but before the first request
+	Waits     func() protocol.WaitsView
+	BOINC     interface{ Enabled() bool } // may be set after New, but before the first request
 }
 
 // Site is the website of one coordinator.

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -95,16 +94,6 @@ func (s *Server) host(r *http.Request) (any, error) {
 		return nil, protocol.Refuse(protocol.CodeMalformed, "host: %v", err)
 	}
 	return s.Views.Host(key, s.Signer(r))
-}
-
-func (s *Server) quote(r *http.Request) (any, error) {
-	credit, err1 := answer.PathNumber(r, "credit", 64)
-	memory, err2 := answer.PathNumber(r, "memory", 64)
-	meter, err3 := answer.PathNumber(r, "meter", 16)
-	if err := errors.Join(err1, err2, err3); err != nil {
-		return nil, err
-	}
-	return s.Views.Quote(s.Signer(r), r.PathValue("project"), credit, memory, uint16(meter)), nil
 }
 
 func (s *Server) reach(r *http.Request) (any, error) {

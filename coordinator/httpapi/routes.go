@@ -84,12 +84,10 @@ func (s *Server) readings() map[string]answer.Reading {
 		protocol.PathMirrors:          ofState(s, func(v *state.State) any { return append([]protocol.Mirror{}, v.Cluster().Mirrors...) }),
 		protocol.PathConcentration:    ofState(s, func(v *state.State) any { return v.Cluster().Spread }),
 		protocol.PathOperators:        ofState(s, func(v *state.State) any { return v.Cluster().AllOperators() }),
-		protocol.PathWaits:            answer.Plain(s.Views.Waits),
 
-		protocol.PathQuote + "{project}/{credit}/{memory}/{meter}": s.quote,
-		protocol.PathReach + "{project}":                           s.reach,
-		protocol.PathPrograms + "{project}/{digest}":               s.programView,
-		protocol.PathDisputes + "{attempt}":                        s.dispute,
+		protocol.PathReach + "{project}":             s.reach,
+		protocol.PathPrograms + "{project}/{digest}": s.programView,
+		protocol.PathDisputes + "{attempt}":          s.dispute,
 
 		protocol.PathOperatorJobs + "{job}/levels/{level}/tasks/{index}": s.ofOperator(protocol.RoleModerator, s.taskView),
 		protocol.PathJoinToken + "{seconds}":                             s.ofOperator(protocol.RoleAdmin, s.joinToken),

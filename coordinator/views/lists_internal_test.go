@@ -95,9 +95,6 @@ func TestPinnedClassesCountTogether(t *testing.T) {
 			t.Errorf("pooled %v: got %d accounts, want %d", pooled, got, want)
 		}
 	}
-	if got := s.Quote(task.Key{}, "science", 1, 1, task.MeterPinnedAMD64).Able; got != 2 {
-		t.Errorf("the quote counts %d accounts, want 2", got)
-	}
 }
 
 // What lists cost that anybody may ask for, and for how long at a time they keep entries from
@@ -108,7 +105,6 @@ func BenchmarkLists(b *testing.B) {
 		for path, read := range map[string]func(){
 			"/jobs":  func() { s.Jobs(task.Key{}, "", task.JobID{}, task.JobID{}) },
 			"/hosts": func() { s.Hosts(task.Key{}, false) },
-			"/quote": func() { s.Quote(task.Key{}, "science", 1000, 1000, 1) },
 		} {
 			b.Run(fmt.Sprintf("hosts=%d/jobs=%d%s", size.hosts, size.jobs, path), func(b *testing.B) {
 				l.Longest = 0

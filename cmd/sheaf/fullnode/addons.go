@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+	"github.com/sheafgrid/sheaf/addons/commons/forecasts"
 	"github.com/sheafgrid/sheaf/addons/commons/grids"
 	"github.com/sheafgrid/sheaf/addons/commons/loans"
 	"github.com/sheafgrid/sheaf/addons/containers/image"
@@ -20,8 +21,8 @@ import (
 	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
-// Addons is an addon.Set with the website, the BOINC gateway, lending, carbon data and container images. The zero
-// value is ready to use.
+// Addons is an addon.Set with the website, the BOINC gateway, lending, forecasts, carbon data and container images.
+// The zero value is ready to use.
 type Addons struct {
 	Downloads   *download.Offer // the files that /give offers, if any; the caller closes them
 	BOINC       *gateway.Config // if nil, BOINC clients are served only once the cluster has an application
@@ -43,7 +44,8 @@ func (a Addons) CheckFront(cfg front.Config) error {
 // Attach implements addon.Set.
 func (a Addons) Attach(core addon.Core) addon.Hooks {
 	lending := &loans.Server{Core: core}
-	website := site.New(site.Config{Core: core, Downloads: a.Downloads, Lending: lending.Lending})
+	forecaster := &forecasts.Server{Core: core}
+	website := site.New(site.Config{Core: core, Downloads: a.Downloads, Lending: lending.Lending, Waits: forecaster.Waits})
 
 	cfg := *cmp.Or(a.BOINC, &gateway.Config{OnDemand: true})
 	cfg.Core, cfg.SendPage = core, website.SendPage
@@ -52,7 +54,7 @@ func (a Addons) Attach(core addon.Core) addon.Hooks {
 	website.BOINC = boinc
 
 	hooks := addon.Hooks{
-		Routes:  []answer.Routes{website.Routes(), lending.Routes(), boinc.APIRoutes()},
+		Routes:  []answer.Routes{website.Routes(), lending.Routes(), forecaster.Routes(), boinc.APIRoutes()},
 		Gateway: boinc,
 		Wrap:    gateway.AcceptDoubleSlashes,
 		Checks:  requests.Checks{Content: content.Checker{}, Image: decodeImage, BOINC: boinc.CheckApplication},
