@@ -22,35 +22,69 @@ import (
 
 const module = "github.com/sheafgrid/sheaf"
 
-// below says which of the front door's folders a folder may import. What is not
-// here is imported by nobody. Within a folder the compiler forbids circles.
+// core lists the folders that make up the core. cmd/sheaf/cli holds what all commands share.
+var core = []string{"task", "protocol", "validation", "internal", "storage", "publisher", "client", "coordinator", "cmd/sheaf/cli"}
+
+// below says which other folders a folder may import.
 var below = map[string][]string{
-	"internal":    {"task", "protocol"},
-	"task":        {"internal"},
-	"validation":  {"task"},
-	"protocol":    {"task", "internal"},
-	"storage":     {"task", "protocol", "internal"},
-	"publisher":   {"task", "protocol", "validation", "internal"},
-	"client":      {"task", "protocol", "validation", "internal"},
-	"coordinator": {"task", "protocol", "validation", "storage", "publisher", "internal"},
-	"lab":         {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal"},
-	"cmd":         {"task", "protocol", "validation", "storage", "publisher", "client", "coordinator", "examples", "internal", "lab", "."},
-	"deploy":      {"task", "protocol", "client", "internal"},
-	"examples":    {"publisher"},
+	"internal":      {"task", "protocol"},
+	"task":          {"internal"},
+	"validation":    {"task"},
+	"protocol":      {"task", "internal"},
+	"storage":       {"task", "protocol", "internal"},
+	"publisher":     {"task", "protocol", "validation", "internal"},
+	"client":        {"task", "protocol", "validation", "internal"},
+	"coordinator":   {"task", "protocol", "validation", "storage", "publisher", "internal"},
+	"cmd/sheaf/cli": core,
+	"addons":        append([]string{"examples", "."}, core...),
+	"lab":           append([]string{"examples", "addons", "cmd"}, core...),
+	"cmd":           append([]string{"examples", "addons", "lab", "."}, core...),
+	"deploy":        {"task", "protocol", "internal", "addons"},
+	"examples":      {"publisher"},
+	".":             {},
 }
 
-// folder is the one that a package belongs to. The laboratory stands apart:
-// nothing of the product needs it.
+// exceptions are the only files of the core that import add-ons. Programs that use the released Go API run scripts,
+// environments and images without any wiring, so the library has to supply them. The build tag noaddons omits these files.
+var exceptions = []string{"publisher/addons.go", "publisher/local/addons.go"}
+
+// addons lists each add-on with the other add-ons that it may import. They must stand above it, which rules out cycles.
+var addons = []struct{ name, imports string }{
+	{"gpu", ""},
+	{"containers", ""},
+	{"mirror", ""},
+	{"s3", ""},
+	{"environments", "containers"},
+	{"tables", "containers"},
+	{"python", "containers environments"},
+	{"slurm", "environments python"},
+	{"porting", "containers environments gpu python"},
+	{"commons", "porting"},
+	{"site", "commons tables"},
+	{"boinc", "site"},
+	{"desktop", "commons containers gpu site"},
+	{"batch", "containers desktop"},
+}
+
+// folder returns the key of below that a package belongs to.
 func folder(pkg string) string {
-	if strings.HasPrefix(pkg, "lab") || pkg == "lab/gputest" {
-		return "lab"
+	if strings.HasPrefix(pkg+"/", "cmd/sheaf/cli/") {
+		return "cmd/sheaf/cli"
 	}
 	top, _, _ := strings.Cut(pkg, "/")
 	return top
 }
 
+// addonOf returns the name of the add-on that a package belongs to, or "".
+func addonOf(pkg string) string {
+	if folder(pkg) != "addons" {
+		return ""
+	}
+	return strings.Split(pkg, "/")[1]
+}
+
 // pure packages do no I/O, read no clock and draw no random number.
-var pure = []string{"task", "task/charter", "validation", "internal/wasm", "internal/sandbox/native", "task/sheaves", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/pinned", "coordinator/voters", "client/plan", "publisher/params", "publisher/table", "addons/tables/plot", "lab/script", "lab/volunteers", "internal/carbon", "addons/commons/audit"}
+var pure = []string{"task", "protocol/rounds", "addons/desktop/settings", "task/charter", "validation", "internal/wasm", "internal/sandbox/native", "task/sheaves", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/pinned", "coordinator/voters", "client/plan", "publisher/params", "publisher/table", "addons/tables/plot", "lab/script", "lab/volunteers", "internal/carbon", "addons/commons/audit"}
 
 // banned imports of pure packages, with the reason.
 var bannedInPure = map[string]string{
@@ -81,7 +115,7 @@ var confined = map[string][]string{
 	"github.com/google/jsonschema-go":   {}, // tests alone
 	"mvdan.cc/sh/v3":                    {"addons/slurm", "addons/environments/layers"},
 	"aead.dev/minisign":                 {"addons/desktop/update", "deploy/release", "addons/site/download"},
-	"net/http":                          {"lab/s3test", "addons/desktop/control", "addons/desktop/page", "addons/desktop/update", "addons/commons/power", "addons/commons/feed", "coordinator", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "addons/site", "coordinator/uploads", "coordinator/members", "lab/coordinatortest", "lab/bench", "lab/sybil", "lab/processes", "internal/remote", "internal/remote/http", "addons/site/tab", "lab/tabtest", "addons/mirror", "storage/parts", "addons/s3", "coordinator/gate", "addons/boinc/gateway", "cmd/sheaf/internal/operator", "internal/integrity/publiclog", "addons/environments/tools"},
+	"net/http":                          {"lab/s3test", "addons/desktop/control", "addons/desktop/page", "addons/desktop/update", "addons/commons/power", "addons/commons/feed", "addons/commons/loans", "coordinator", "coordinator/addon", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "addons/site", "coordinator/uploads", "coordinator/members", "lab/coordinatortest", "lab/bench", "lab/sybil", "lab/processes", "internal/remote", "internal/remote/http", "addons/site/tab", "lab/tabtest", "addons/mirror", "storage/parts", "addons/s3", "coordinator/gate", "addons/boinc/gateway", "cmd/sheaf/internal/operator", "internal/integrity/publiclog", "addons/environments/tools"},
 }
 
 var listImports = sync.OnceValues(func() ([]byte, error) {
@@ -114,22 +148,88 @@ func local(path string) string {
 	return strings.TrimPrefix(path, module+"/")
 }
 
-func TestImportsGoDown(t *testing.T) {
-	for pkg, list := range imports(t) {
-		if pkg == "." {
-			continue
+// ownImports returns the packages of this module that each source file imports, whatever its build constraints.
+func ownImports(t *testing.T) map[string][]string {
+	t.Helper()
+	all := map[string][]string{}
+	err := fs.WalkDir(os.DirFS("."), ".", func(file string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && (d.Name() == "testdata" || file != "." && d.Name()[0] == '.'):
+			return fs.SkipDir
+		case !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go"):
+			return nil
 		}
-		from := folder(pkg)
+		f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ImportsOnly)
+		if err != nil {
+			return err
+		}
+		all[file] = nil
+		for _, spec := range f.Imports {
+			if path := strings.Trim(spec.Path.Value, `"`); strings.HasPrefix(path, module) {
+				all[file] = append(all[file], local(path))
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+func TestImportsGoDown(t *testing.T) {
+	for file, list := range ownImports(t) {
+		from := folder(filepath.ToSlash(filepath.Dir(file)))
 		allowed, ok := below[from]
 		if !ok {
-			t.Errorf("package %s is in %s, which is no folder of the front door: move it into one of them, or into internal", pkg, from)
+			t.Errorf("%s is in a new top-level folder; move it into the core, addons or lab", file)
 		}
-		for _, path := range list {
-			if !strings.HasPrefix(path, module) {
-				continue
+		if slices.Contains(exceptions, file) {
+			allowed = append([]string{"addons"}, allowed...)
+		}
+		for _, pkg := range list {
+			if to := folder(pkg); to != from && !slices.Contains(allowed, to) {
+				t.Errorf("%s imports %s, but %s may not import %s; declare a small interface where it is used", file, pkg, from, to)
 			}
-			if to := folder(local(path)); to != from && !slices.Contains(allowed, to) {
-				t.Errorf("%s imports %s, and %s may not import %s: declare a small interface where it is used", pkg, local(path), from, to)
+		}
+	}
+}
+
+func TestImportsBetweenAddons(t *testing.T) {
+	used := map[string][]string{}
+	for file, list := range ownImports(t) {
+		if from := addonOf(file); from != "" {
+			for _, pkg := range list {
+				if to := addonOf(pkg); to != "" && to != from {
+					used[from] = append(used[from], to)
+				}
+			}
+		}
+	}
+	for i, a := range addons {
+		slices.Sort(used[a.name])
+		if got := strings.Join(slices.Compact(used[a.name]), " "); got != a.imports {
+			t.Errorf("the add-on %s imports %q, but the list says %q", a.name, got, a.imports)
+		}
+		for _, later := range addons[i:] {
+			if slices.Contains(used[a.name], later.name) {
+				t.Errorf("the add-on %s imports %s, which is listed after it", a.name, later.name)
+			}
+		}
+	}
+}
+
+func TestAddonsDescribeThemselves(t *testing.T) {
+	if dirs, err := os.ReadDir("addons"); err != nil || len(dirs) != len(addons) {
+		t.Errorf("addons has %d entries (%v), but %d add-ons are listed", len(dirs), err, len(addons))
+	}
+	for _, a := range addons {
+		doc, err := os.ReadFile("addons/" + a.name + "/doc.go")
+		for _, heading := range []string{"# What it needs from the core", "# How it is tested"} {
+			if !bytes.Contains(doc, []byte(heading)) {
+				t.Errorf("addons/%s/doc.go has no section %q (%v)", a.name, heading, err)
 			}
 		}
 	}
@@ -184,7 +284,7 @@ var forbiddenInPure = []string{"time.Now(", "time.Since(", "time.Until(", "time.
 
 // replicated packages decide what goes into the state, where a float may
 // differ from one CPU to the next. (wasm knows floats, as a validator must.)
-var replicated = []string{"task", "validation", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/pinned", "coordinator/voters"}
+var replicated = []string{"task", "protocol/rounds", "validation", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/pinned", "coordinator/voters"}
 
 func TestFilesAreReadable(t *testing.T) {
 	documented := map[string]bool{}
@@ -242,7 +342,7 @@ func TestFilesAreReadable(t *testing.T) {
 func TestCommandsStayThin(t *testing.T) {
 	const maxTokens = 35_000
 	for pkg, list := range imports(t) {
-		if folder(pkg) != "cmd" {
+		if !strings.HasPrefix(pkg, "cmd/") && !slices.Contains(list, module+"/cmd/sheaf/cli") {
 			continue
 		}
 		if pkg == "cmd/sheaf/internal/jobs" && slices.Contains(list, module+"/internal/remote") {

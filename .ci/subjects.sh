@@ -4,7 +4,7 @@
 ALL_GO='*.go *.s go.mod go.sum'
 PROGRAM=go:cmd/sheaf
 
-NODE='go:coordinator cmd/sheaf/internal/operator/coordinator.go'
+NODE='go:coordinator go:cmd/sheaf/fullnode go:addons/s3 cmd/sheaf/internal/operator/coordinator.go'
 OPERATOR="$NODE go:cmd/sheaf/internal/operator"
 AGENT='go:addons/desktop/steer go:addons/batch addons/desktop/run*.go'
 DESKTOP=go:addons/desktop
