@@ -20,7 +20,7 @@ need_tab() {
   GOFLAGS+=" -overlay=$BUILT/tab/overlay.json"
 }
 
-tab='go:cmd/sheaf-tab addons/site/tab .ci/browser/tab*.mjs go:examples internal/sandbox/testdata/*.wasm'
+tab='go:addons/site/sheaf-tab addons/site/tab .ci/browser/tab*.mjs go:examples internal/sandbox/testdata/*.wasm'
 
 tabs() { node .ci/browser/tab.mjs "$BUILT/tab/sheaf" "$@"; }
 

@@ -19,11 +19,11 @@ golang() {
   step "vet"
   need_sheaf # or both would compile the same packages
   go vet ./...
-  for_browser go vet ./cmd/sheaf-tab ./client/journal ./internal/remote/http ./internal/platform/browser
+  for_browser go vet ./addons/site/sheaf-tab ./client/journal ./internal/remote/http ./internal/platform/browser
 
   step "staticcheck"
   "$TOOLS/staticcheck" ./...
-  for_browser "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./cmd/sheaf-tab ./client ./client/journal ./internal/{platform/browser,matrix,remote/...,sandbox,sandbox/child} # what other systems use is unused here
+  for_browser "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./addons/site/sheaf-tab ./client ./client/journal ./internal/{platform/browser,matrix,remote/...,sandbox,sandbox/child} # what other systems use is unused here
 }
 
 check short shell '*.sh' '*.sbatch' .ci/run deploy/debian deploy/python/science/bin addons/porting/toolchain/support .github

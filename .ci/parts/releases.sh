@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # A real release, and every way to install Sheaf.
 
-check short installing "$PYTHON $AGENT" deploy examples .go-version go:addons/desktop/update go:cmd/sheaf-{gpu,tab,tray} internal/{licenses,matrix} \
+check short installing "$PYTHON $AGENT" deploy examples .go-version go:addons/desktop/update go:cmd/sheaf-{gpu,tray} go:addons/site/sheaf-tab internal/{licenses,matrix} \
   addons/{gpu,site/tab} lab/{kernels,demo} publisher/numeric addons/site/give.go go:addons/site/web
 installing() {
   uses sed -n '/^\x60\x60\x60[a-z]/,/^\x60/p' README.md # its blocks of code

@@ -16,7 +16,7 @@ trap 'rm -rf "$scratch"' EXIT
 
 build() {
 	GOOS=js GOARCH=wasm GOFLAGS=-mod=readonly CGO_ENABLED=0 go build -C ../../.. -trimpath -buildvcs=false -ldflags='-s -w -buildid=' \
-		-o "$scratch/sheaf.wasm" ./cmd/sheaf-tab
+		-o "$scratch/sheaf.wasm" ./addons/site/sheaf-tab
 }
 
 case "$#,${1-}" in

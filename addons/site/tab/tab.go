@@ -1,4 +1,4 @@
-// Package tab serves what a browser needs to volunteer: Sheaf's client built for it (cmd/sheaf-tab), and the scripts
+// Package tab serves what a browser needs to volunteer: Sheaf's client built for it (addons/site/sheaf-tab), and the scripts
 // that join the two. Each worker gets a policy that allows no more than it needs.
 package tab
 

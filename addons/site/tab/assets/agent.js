@@ -1,4 +1,4 @@
-// The worker in which Sheaf's client decides and talks to coordinators (cmd/sheaf-tab). Browsers slow down the timers
+// The worker in which Sheaf's client decides and talks to coordinators (addons/site/sheaf-tab). Browsers slow down the timers
 // of a hidden page, but not those of its workers.
 import { Child } from "./children.js";
 import { mount, responding, track } from "./files.js";

@@ -57,7 +57,7 @@ function showTotals(totals) {
   details.open = !now.name;
 }
 
-/** @param {Record<string, any>} message from cmd/sheaf-tab */
+/** @param {Record<string, any>} message from addons/site/sheaf-tab */
 export function hear({ status, totals, appeared, restarted }) {
   if (status) {
     details.hidden = !status.canAppear;

@@ -16,7 +16,7 @@ function prepare() {
   for (const sender of senders) addEventListener("pagehide", sender);
 }
 
-/** @param {Record<string, any>} message from cmd/sheaf-tab */
+/** @param {Record<string, any>} message from addons/site/sheaf-tab */
 export function hear({ farewell, status }) {
   const members = status?.members.map((/** @type {string} */ url) => new URL(url).origin);
   if (members?.includes(location.origin)) coordinators = members; // they refuse pages from any other address

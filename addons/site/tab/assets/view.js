@@ -93,7 +93,7 @@ function showEvent(event) {
   if (harvest.children.length > mostSquares) harvest.firstChild?.remove();
 }
 
-/** @param {Record<string, any>} message of cmd/sheaf-tab */
+/** @param {Record<string, any>} message of addons/site/sheaf-tab */
 export function hear({ status, event, key, failed, restarted, taskRestarted }) {
   if (status && running) {
     const projects = status.projects.map((/** @type {Task} */ task) => task.project);
