@@ -6,10 +6,10 @@ PROGRAM=go:cmd/sheaf
 
 NODE='go:coordinator go:cmd/sheaf/fullnode go:addons/s3 cmd/sheaf/internal/operator/coordinator.go'
 OPERATOR="$NODE go:cmd/sheaf/internal/operator"
-AGENT='go:addons/desktop/steer go:addons/batch addons/desktop/run*.go'
-DESKTOP=go:addons/desktop
+AGENT='go:addons/desktop/steer go:addons/containers go:addons/gpu go:addons/desktop/manage addons/batch addons/desktop/run*.go'
+DESKTOP='go:addons/desktop go:addons/batch'
 SANDBOX='test:internal/sandbox lab/wasmtest task/matmul'
-LIBRARY='go:publisher/cluster go:addons/porting go:addons/slurm go:cmd/sheaf/internal/projects'
+LIBRARY='go:publisher/cluster go:addons/porting go:addons/slurm go:addons/commons/quotes go:addons/boinc/boincimport go:cmd/sheaf/internal/projects'
 JOBS=go:cmd/sheaf/internal/jobs
 RUNTIME='go:.'
 PYTHON="$RUNTIME $LIBRARY publisher/python pyproject.toml"
