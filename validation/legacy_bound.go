@@ -174,7 +174,7 @@ func Missed(found Rate) Results {
 }
 
 // Estimate says how many wrong results are in force that nobody has found. It is a martingale estimate, which supposes
-// nothing of how many hosts lie, how often or when (docs/trust/results.md has the proof). Each wrong result is found at
+// nothing of how many hosts lie, how often or when (docs/reference/older-jobs.md has the proof). Each wrong result is found at
 // once with a chance q, or else is one more that is outstanding; a host that is found takes back all W that it had
 // outstanding. Adding (1-q)/q - W for it keeps the estimate right on average, whatever hosts do.
 type Estimate struct {

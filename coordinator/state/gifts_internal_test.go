@@ -11,7 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// docs/trust/statements.md quotes this size.
+// docs/reference/log.md quotes this size.
 func TestYearOfGiftsIsSmall(t *testing.T) {
 	var g Gifts
 	half := protocol.Given{Results: 5000, Credit: 500 * 3_600_000}

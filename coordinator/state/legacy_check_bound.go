@@ -2,7 +2,7 @@ package state
 
 import "github.com/sheafgrid/sheaf/task"
 
-// What must hold of stages with a bound on wrong results, by the numbers that docs/trust/results.md gives it.
+// What must hold of stages with a bound on wrong results, by the numbers that docs/reference/older-jobs.md gives it.
 
 // audited: the task is checked as its lot says, and nobody's vote counts who was found out.
 func (c *checker) audited(stage task.StageID, i uint64, t *Task) {

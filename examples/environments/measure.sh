@@ -1,5 +1,5 @@
 #!/bin/bash
-# measure.sh times an environment with numpy, scipy, pandas and matplotlib. docs/run/performance.md explains the figures.
+# measure.sh times an environment with numpy, scipy, pandas and matplotlib. docs/reference/benchmarks.md explains the figures.
 #
 #   examples/environments/measure.sh DIRECTORY [PATHS]
 #
