@@ -106,7 +106,7 @@ type owner struct {
 }
 
 func (s *Server) ownerByKey(key task.Key) (o owner, ok bool) {
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		var b *state.BoincAccount
 		if b, ok = st.Boinc.ByKey(key); ok {
 			o = owner{BoincAccount: *b, key: key}
@@ -132,10 +132,10 @@ func (s *Server) ownerOf(accountKey string) (owner, error) {
 
 // findAccount is the first step of each log-in and sign-up, and counts as one.
 func (s *Server) findAccount(r *http.Request, c credentials) (o owner, found bool, err error) {
-	if err := takeBoth(&s.limits.loginsFrom, s.cfg.Forward.Network(r), &s.limits.logins); err != nil {
+	if err := takeBoth(&s.limits.loginsFrom, s.Forward.Network(r), &s.limits.logins); err != nil {
 		return o, false, err
 	}
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		var b *state.BoincAccount
 		if b, found = st.Boinc.ByEmail(c.emailHash()); found {
 			o = owner{BoincAccount: *b, key: st.Account(b.Account).Key}
@@ -217,13 +217,13 @@ func (s *Server) newAccount(r *http.Request, q signUp) (o owner, existed bool, e
 	c := &state.CreateBoincAccount{Key: protocol.PublicKey(a.AccountKey()), Name: q.name, CrossProject: random16()}
 	c.Public = q.publicID(c.CrossProject)
 	var invited bool
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		invited, c.Consent = st.Cluster().Policy.Invites(q.invitation), consentTo(min(q.terms, lastInTerms(st)))
 	})
 	if !invited {
-		return o, false, deny(errorNoCreation, "A new account needs a valid invitation code. Ask the operators for it, and enter it at %s%s", s.cfg.URL, pathSignUp)
+		return o, false, deny(errorNoCreation, "A new account needs a valid invitation code. Ask the operators for it, and enter it at %s%s", s.URL, pathSignUp)
 	}
-	if err := takeBoth(&s.limits.signUpsFrom, s.cfg.Forward.Network(r), &s.limits.signUps); err != nil {
+	if err := takeBoth(&s.limits.signUpsFrom, s.Forward.Network(r), &s.limits.signUps); err != nil {
 		return o, false, err
 	}
 	if c.Login, err = s.seal(r.Context(), a, q.emailHash(), q.password); err != nil {
@@ -294,7 +294,7 @@ func (s *Server) changeAccount(ctx context.Context, key task.Key, c state.Comman
 
 // commit returns when a command is durable, or was refused.
 func (s *Server) commit(ctx context.Context, c state.Command) (existed bool, err error) {
-	result, err := s.cfg.Node.Propose(ctx, c)
+	result, err := s.Node.Propose(ctx, c)
 	if err == nil && result.Answer.Error != nil {
 		err = result.Answer.Error
 	}

@@ -35,7 +35,7 @@ type published struct {
 }
 
 func (s *Server) publishedRecord() (record *state.BoincApplication) {
-	s.cfg.Node.View(func(st *state.State) { record = st.Cluster().BoincApplication })
+	s.Node.View(func(st *state.State) { record = st.Cluster().BoincApplication })
 	return record
 }
 
@@ -49,7 +49,7 @@ func (s *Server) publishedApplication() *formats.Application {
 	}
 	a, err := formats.DecodeList([]byte(record.List))
 	if err != nil {
-		s.cfg.Logger.Error("cannot read the cluster's application for BOINC; upgrade this coordinator", "error", err)
+		s.Logger.Error("cannot read the cluster's application for BOINC; upgrade this coordinator", "error", err)
 	}
 	s.published.Store(&published{record, a})
 	return a
@@ -67,7 +67,7 @@ func (s *Server) publishedProgram(name string) (task.Digest, bool) {
 
 // APIRoutes returns the gateway's part of the JSON API, which is available even while BOINC is off.
 func (s *Server) APIRoutes() answer.Routes {
-	return answer.Routes{"GET " + protocol.PathBOINC: s.cfg.Forward.Fresh(answer.JSON(answer.Plain(s.applicationView)))}
+	return answer.Routes{"GET " + protocol.PathBOINC: s.Forward.Fresh(answer.JSON(answer.Plain(s.applicationView)))}
 }
 
 func (s *Server) applicationView() (v protocol.BOINCApplication) {
@@ -87,7 +87,7 @@ func (s *Server) CheckApplication(ctx context.Context, p *protocol.BOINCApplicat
 		return nil, protocol.Refuse(protocol.CodeTooLarge, "the list of programs has %d bytes; the limit is %d", len(list), protocol.MaxBOINCList)
 	}
 	var members []protocol.Member
-	s.cfg.Node.View(func(st *state.State) { members = views.Members(st) })
+	s.Node.View(func(st *state.State) { members = views.Members(st) })
 	a, err := formats.DecodeList([]byte(list))
 	if err == nil {
 		err = cmp.Or(CheckMembers(members), a.CheckReplaces(current))
@@ -124,14 +124,14 @@ const lookEvery = 15 // seconds
 // folderApplication returns the application of --boinc, or nil. One request at a time waits while a changed folder is checked.
 func (s *Server) folderApplication() *formats.Application {
 	f := &s.signed
-	if s.cfg.Folder != "" && time.Now().Unix() >= f.due.Load() && f.looking.TryLock() {
+	if s.Folder != "" && time.Now().Unix() >= f.due.Load() && f.looking.TryLock() {
 		defer f.looking.Unlock()
-		if err := f.look(s.cfg.Folder); err != nil {
-			s.cfg.Logger.Warn("cannot use the BOINC application directory; keeping the previous version", "error", err)
+		if err := f.look(s.Folder); err != nil {
+			s.Logger.Warn("cannot use the BOINC application directory; keeping the previous version", "error", err)
 		}
 		f.due.Store(time.Now().Unix() + lookEvery)
 	}
-	return cmp.Or(f.newest.Load(), s.cfg.Application)
+	return cmp.Or(f.newest.Load(), s.Application)
 }
 
 func (f *signedFolder) look(dir string) error {

@@ -29,7 +29,7 @@ func newDocument() *writer {
 
 // accountsOpen says why nothing about accounts can be answered, or nil.
 func (s *Server) accountsOpen() (err error) {
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		switch c := st.Cluster(); {
 		case c.ID.IsZero():
 			err = deny(errorDown, "This server is just starting. Try again in a minute.")
@@ -49,7 +49,7 @@ func (s *Server) formAtLeader(w http.ResponseWriter, r *http.Request, serve func
 	if len(r.URL.RawQuery) > maxForm {
 		return deny(errorOther, "The request is too long.")
 	}
-	failed := s.cfg.Requests.AtLeader(w, r, maxForm, func(body []byte) {
+	failed := s.Requests.AtLeader(w, r, maxForm, func(body []byte) {
 		form, malformed := url.ParseQuery(string(body) + "&" + r.URL.RawQuery)
 		if malformed != nil {
 			err = deny(errorOther, "The fields of the request cannot be read.")
@@ -177,7 +177,7 @@ func (s *Server) denialOf(err error) *denial {
 	}
 	switch e := protocol.AsError(err); e.Code {
 	case protocol.CodeInternal:
-		s.cfg.Logger.Warn("a request for a BOINC account failed", "error", err)
+		s.Logger.Warn("a request for a BOINC account failed", "error", err)
 		fallthrough
 	case protocol.CodeNoLeader, protocol.CodeOverloaded:
 		return &denial{errorDown, "The project cannot do this just now. Try again in a minute."}

@@ -29,13 +29,13 @@ func ProgramPath(v formats.Version) string { return "/" + pathApplication + v.Fi
 func (s *Server) serveApplication(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
 	if digest, ok := s.publishedProgram(name); ok {
-		b, err := s.cfg.Public.Open(r.Context(), digest)
+		b, err := s.Public.Open(r.Context(), digest)
 		if err != nil {
 			notNow(w)
 			return
 		}
 		defer b.Close()
-		sendFile(w, r, io.NewSectionReader(b, 0, b.Size()), b.Size())
+		sendFile(w, r, io.NewSectionReader(b, 0, b.Size()))
 		return
 	}
 	a := s.folderApplication()
@@ -54,7 +54,7 @@ func (s *Server) serveApplication(w http.ResponseWriter, r *http.Request) {
 		notNow(w)
 		return
 	}
-	sendFile(w, r, f, info.Size())
+	sendFile(w, r, io.NewSectionReader(f, 0, info.Size()))
 }
 
 // serveBlob sends a module, or the part of a public blob that is an input.
@@ -66,9 +66,9 @@ func (s *Server) serveBlob(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	b, err := s.cfg.Public.Open(r.Context(), digest)
+	b, err := s.Public.Open(r.Context(), digest)
 	switch {
-	case errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrUnavailable) && s.cfg.Node.Serving():
+	case errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrUnavailable) && s.Node.Serving():
 		http.NotFound(w, r) // the leader knows all coordinators, and has asked them
 		return
 	case err != nil:
@@ -80,13 +80,13 @@ func (s *Server) serveBlob(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	sendFile(w, r, io.NewSectionReader(b, int64(offset), int64(length)), int64(length))
+	sendFile(w, r, io.NewSectionReader(b, int64(offset), int64(length)))
 }
 
 // sendFile sends bytes that never change, and that a browser must not show.
-func sendFile(w http.ResponseWriter, r *http.Request, content io.ReadSeeker, size int64) {
+func sendFile(w http.ResponseWriter, r *http.Request, content *io.SectionReader) {
 	var from int64
-	if _, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &from); err == nil && from >= size {
+	if _, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &from); err == nil && from >= content.Size() {
 		r.Header.Del("Range") // 416 would be the end of the job
 	}
 	w.Header().Set("Cache-Control", answer.Immutable)
@@ -104,7 +104,7 @@ func (s *Server) moduleOf(ctx context.Context, digest task.Digest) (module, erro
 	if ok {
 		return m, nil
 	}
-	b, err := s.cfg.Public.Open(ctx, digest)
+	b, err := s.Public.Open(ctx, digest)
 	if err != nil {
 		return m, fmt.Errorf("module %s: %w", digest.Short(), err)
 	}

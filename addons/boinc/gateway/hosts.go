@@ -71,7 +71,7 @@ func (t *turns) take(ctx context.Context, id task.HostID) (done func(), err erro
 // identifies a host.
 func (s *Server) identify(r *http.Request, c *contact) error {
 	var copyOf task.HostID
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		id := c.request.host
 		if id == 0 || int(id) > st.HostCount() || st.Host(id).Account != c.account {
 			return // also after a restore from a backup that is older than the host
@@ -109,14 +109,14 @@ func (s *Server) enrol(ctx context.Context, c *contact, key task.Key) error {
 	if _, err := s.commit(ctx, enrol); err != nil {
 		return err
 	}
-	s.cfg.Node.View(func(st *state.State) { c.host.id, _, _ = st.HostByKey(c.host.key) })
+	s.Node.View(func(st *state.State) { c.host.id, _, _ = st.HostByKey(c.host.key) })
 	return nil
 }
 
 // envelope begins a host's request in a session. number is given the last one that was logged, or 0.
 func (s *Server) envelope(key task.Key, session task.SessionID, number func(last uint64) uint64) *protocol.Envelope {
-	e := &protocol.Envelope{Version: protocol.Version, Cluster: s.cfg.Cluster, Key: key, Session: session, Opened: s.cfg.Node.Now()}
-	s.cfg.Node.View(func(st *state.State) {
+	e := &protocol.Envelope{Version: protocol.Version, Cluster: s.Cluster, Key: key, Session: session, Opened: s.Node.Now()}
+	s.Node.View(func(st *state.State) {
 		last, opened := st.Sessions.Last(key, session)
 		e.Number = number(last)
 		if last > 0 {
@@ -131,8 +131,8 @@ func (s *Server) envelope(key task.Key, session task.SessionID, number func(last
 func (s *Server) exchange(r *http.Request, c *contact, x *protocol.Exchange) (*protocol.ExchangeReply, error) {
 	e := s.envelope(c.host.key, schedulerSession, func(last uint64) uint64 { return max(1, uint64(place(last).at(c.seqno))) })
 	e.Purpose, e.Payload = protocol.PurposeExchange, wire.Marshal(x)
-	now := s.cfg.Node.Now()
-	s.cfg.Node.View(func(st *state.State) {
+	now := s.Node.Now()
+	s.Node.View(func(st *state.State) {
 		if last, _ := st.Sessions.Last(e.Key, e.Session); e.Number > last {
 			return
 		}
@@ -141,5 +141,5 @@ func (s *Server) exchange(r *http.Request, c *contact, x *protocol.Exchange) (*p
 			e.Number++
 		}
 	})
-	return s.cfg.Requests.Exchange(r, e)
+	return s.Requests.Exchange(r, e)
 }

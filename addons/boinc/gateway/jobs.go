@@ -100,7 +100,7 @@ func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []jo
 func (s *Server) storeJobFile(ctx context.Context, j *job) (formats.File, error) {
 	b := j.Encode()
 	f := formats.File{Digest: task.Sum(b), Blob: task.Sum(b), Length: int64(len(b))}
-	return f, s.cfg.Public.Put(ctx, f.Blob, f.Length, bytes.NewReader(b))
+	return f, s.Public.Put(ctx, f.Blob, f.Length, bytes.NewReader(b))
 }
 
 // rotated returns the coordinators in the order in which a client is to try them for a download. Clients begin with the

@@ -26,7 +26,7 @@ func (s *Server) getInfoCall(x *writer, _ *http.Request, form url.Values) error 
 	}
 	x.open("am_get_info_reply")
 	x.flag("success")
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		a := st.Account(o.Account)
 		x.integer("id", int64(o.Account))
 		x.text("name", a.Name)
@@ -59,7 +59,7 @@ func (s *Server) setInfoCall(x *writer, r *http.Request, form url.Values) error 
 	}
 	login, loginErr := loginIn(form)
 	var listingErr error
-	s.cfg.Node.View(func(st *state.State) { change.Listing, listingErr = listingIn(form, st, st.Account(o.Account)) })
+	s.Node.View(func(st *state.State) { change.Listing, listingErr = listingIn(form, st, st.Account(o.Account)) })
 	if err := cmp.Or(refuseUnkept(form), loginErr, listingErr); err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (s *Server) setHostInfoCall(x *writer, _ *http.Request, form url.Values) er
 	}
 	id, _ := strconv.ParseUint(form.Get("hostid"), 10, 31) // 0 is nobody's
 	var own bool
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		own = int(id) <= st.HostCount() && st.Host(task.HostID(id)).Account == o.Account
 	})
 	switch {

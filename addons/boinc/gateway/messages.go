@@ -67,7 +67,7 @@ func (s *Server) refuse(err error) *writer {
 		x.message(inLog, "Error in request message: "+e.Text)
 		x.delay(time.Minute)
 	default:
-		s.cfg.Logger.Debug("asked a BOINC client to retry later", "error", err)
+		s.Logger.Debug("asked a BOINC client to retry later", "error", err)
 		x.message(inLog, "The project's servers are temporarily unavailable. BOINC will keep your results and try again.")
 		x.delay(max(downDelay+rand.N(downDelay), time.Duration(e.RetryMillis)*time.Millisecond))
 		x.integer("next_rpc_delay", int64(2*downDelay/time.Second)) // whatever it has backed off to

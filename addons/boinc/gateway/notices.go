@@ -54,15 +54,11 @@ func feedTime(t task.Millis) string { return time.UnixMilli(int64(t)).UTC().Form
 
 // serveNotices answers from this node's own state: a notice may come a moment late.
 func (s *Server) serveNotices(w http.ResponseWriter, r *http.Request) {
-	if err := s.accountsOpen(); err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
-	}
-	query, now := r.URL.Query(), s.cfg.Node.Now()
+	query, now := r.URL.Query(), s.Node.Now()
 	id, _ := strconv.ParseUint(query.Get("userid"), 10, 32) // 0 is nobody's
 	var items []feedItem
 	var known bool
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		b, ok := st.Boinc.ByID(task.AccountID(id))
 		if known = ok && subtle.ConstantTimeCompare([]byte(query.Get("auth")), []byte(noticesToken(b))) == 1; known {
 			items = noticesOf(st, b, max(now, st.Cluster().Now))
@@ -79,14 +75,14 @@ func (s *Server) sendFeed(w http.ResponseWriter, description string, items []fee
 	x := newDocument()
 	x.raw(`<rss version="2.0">` + "\n")
 	x.open("channel")
-	s.cfg.Node.View(func(st *state.State) { x.text("title", projectName(st)) })
-	x.text("link", s.cfg.URL)
+	s.Node.View(func(st *state.State) { x.text("title", projectName(st)) })
+	x.text("link", s.URL)
 	x.text("description", description)
 	for _, item := range items {
 		x.open("item")
 		x.text("title", label(item.title, maxLabelBytes))
-		x.text("link", s.cfg.URL+item.page)
-		x.text("guid", fmt.Sprintf("%s-%s", s.cfg.Cluster, item.guid))
+		x.text("link", s.URL+item.page)
+		x.text("guid", fmt.Sprintf("%s-%s", s.Cluster, item.guid))
 		x.text("description", asHTML(item.text))
 		x.text("pubDate", feedTime(item.since))
 		x.close("item")

@@ -36,11 +36,11 @@ func (s *Server) sendForm(w http.ResponseWriter, kind web.BoincFormKind, entered
 		page.Problem, status = d.text, d.status()
 	}
 	if kind == web.BoincSignUp {
-		s.cfg.Node.View(func(st *state.State) {
+		s.Node.View(func(st *state.State) {
 			page.Terms, page.LastProject, page.ByInvitation = s.termsOfUse(st), lastInTerms(st), !st.Cluster().Policy.Invites("")
 		})
 	}
-	s.cfg.SendPage(w, status, func(top web.Top) web.Page { page.Top = top; return page })
+	s.SendPage(w, status, func(top web.Top) web.Page { page.Top = top; return page })
 }
 
 func (s *Server) serveSubmission(kind web.BoincFormKind, submit submission) http.HandlerFunc {
@@ -57,7 +57,7 @@ func (s *Server) serveSubmission(kind web.BoincFormKind, submit submission) http
 				d := s.denialOf(err)
 				page.Problem, page.Done, status = d.text, "", d.status()
 			}
-			s.cfg.SendPage(w, status, func(top web.Top) web.Page { page.Top = top; return *page })
+			s.SendPage(w, status, func(top web.Top) web.Page { page.Top = top; return *page })
 			return nil
 		})
 		if err != nil {
@@ -199,8 +199,8 @@ func chosenListing(key task.Key, form url.Values) (state.Command, error) {
 }
 
 func (s *Server) accountPage(id task.AccountID, pass, done string) *web.BoincAccount {
-	page, now := &web.BoincAccount{Closed: true}, s.cfg.Node.Now()
-	s.cfg.Node.View(func(st *state.State) {
+	page, now := &web.BoincAccount{Closed: true}, s.Node.Now()
+	s.Node.View(func(st *state.State) {
 		b, ok := st.Boinc.ByID(id)
 		if !ok {
 			return

@@ -23,7 +23,7 @@ func passText(head []byte, o owner) []byte {
 }
 
 func (s *Server) newPass(o owner) string {
-	head := binary.BigEndian.AppendUint64(o.key[:], uint64(s.cfg.Node.Now()+passLasts))
+	head := binary.BigEndian.AppendUint64(o.key[:], uint64(s.Node.Now()+passLasts))
 	return base64.RawURLEncoding.EncodeToString(append(head, ed25519.Sign(o.authenticator.AccountKey(), passText(head, o))...))
 }
 
@@ -31,7 +31,7 @@ func (s *Server) holderOf(pass string) (owner, error) {
 	if b, err := base64.RawURLEncoding.DecodeString(pass); err == nil && len(b) == passHead+ed25519.SignatureSize {
 		o, known := s.ownerByKey(task.Key(b))
 		ends := task.Millis(binary.BigEndian.Uint64(b[len(o.key):]))
-		if known && s.cfg.Node.Now() < ends && ed25519.Verify(o.key[:], passText(b[:passHead], o), b[passHead:]) {
+		if known && s.Node.Now() < ends && ed25519.Verify(o.key[:], passText(b[:passHead], o), b[passHead:]) {
 			return o, nil
 		}
 	}

@@ -72,11 +72,11 @@ func (s *Server) writeLinks(x *writer, p *state.Profile, owner *state.BoincAccou
 	}
 	x.open("gui_urls")
 	if owner != nil {
-		link("Your account", "Choose research projects, and see your credit", s.cfg.URL+pathAccount)
+		link("Your account", "Choose research projects, and see your credit", s.URL+pathAccount)
 	}
-	link("Research projects", "Who is behind each project, and what came of it", s.cfg.URL+"projects")
+	link("Research projects", "Who is behind each project, and what came of it", s.URL+"projects")
 	if len(p.News) > 0 {
-		link("News", p.News[0].Title, s.cfg.URL+"news")
+		link("News", p.News[0].Title, s.URL+"news")
 	}
 	if p.Contact != "" {
 		link("Contact", "Contact "+cmp.Or(p.Institution, "the operator"), protocol.ContactURL(p.Contact))
@@ -85,7 +85,7 @@ func (s *Server) writeLinks(x *writer, p *state.Profile, owner *state.BoincAccou
 
 	feed := func(path string, hours int64) {
 		x.open("rss_feed")
-		x.text("url", s.cfg.URL+path)
+		x.text("url", s.URL+path)
 		x.integer("poll_interval", hours*60*60)
 		x.close("rss_feed")
 	}
@@ -101,12 +101,8 @@ func (s *Server) writeLinks(x *writer, p *state.Profile, owner *state.BoincAccou
 
 // serveNews sends the cluster's news as a feed of notices.
 func (s *Server) serveNews(w http.ResponseWriter, _ *http.Request) {
-	if err := s.accountsOpen(); err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
-	}
 	var news []protocol.NewsItem
-	s.cfg.Node.View(func(st *state.State) { news = st.Cluster().Profile.News })
+	s.Node.View(func(st *state.State) { news = st.Cluster().Profile.News })
 	var items []feedItem
 	for _, item := range news {
 		anchor := fmt.Sprint("news-", item.ID)
@@ -153,21 +149,17 @@ func imagesOf(st *state.State, held []string, assigned []job) (images []image) {
 }
 
 // writeImages must be part of every reply, because the client deletes the images that a reply omits.
-func (s *Server) writeImages(x *writer, images []image, bases []string) error {
+func (s *Server) writeImages(x *writer, images []image, bases []string) {
 	if len(images) == 0 {
-		return nil
+		return
 	}
 	for i, img := range images {
 		if slices.ContainsFunc(images[:i], func(earlier image) bool { return earlier.Digest == img.Digest }) {
 			continue
 		}
-		sum, err := s.md5Of(img.Picture)
-		if err != nil {
-			return err
-		}
 		x.open("file_info")
 		x.text("name", img.fileName())
-		x.text("md5_cksum", string(sum))
+		x.text("md5_cksum", string(s.md5Of(img.Picture)))
 		x.integer("nbytes", int64(len(img.File)))
 		x.urls("download_url", bases, strings.TrimPrefix(img.path, "/"))
 		x.close("file_info")
@@ -180,18 +172,16 @@ func (s *Server) writeImages(x *writer, images []image, bases []string) error {
 		x.close("file_ref")
 	}
 	x.close("project_files")
-	return nil
 }
 
 func (img image) fileName() string { return "picture_" + img.Digest.String() }
 
-func (s *Server) md5Of(p *state.Picture) (formats.MD5, error) {
-	if m, ok := s.modules.Get(p.Digest); ok {
-		return m.md5, nil
+func (s *Server) md5Of(p *state.Picture) formats.MD5 {
+	m, ok := s.modules.Get(p.Digest)
+	if !ok {
+		m.size = int64(len(p.File))
+		m.md5, _ = formats.SumMD5(bytes.NewReader(p.File)) // reading from memory cannot fail
+		s.modules.Put(p.Digest, m, 1)
 	}
-	sum, err := formats.SumMD5(bytes.NewReader(p.File))
-	if err == nil {
-		s.modules.Put(p.Digest, module{size: int64(len(p.File)), md5: sum}, 1)
-	}
-	return sum, err
+	return m.md5
 }

@@ -21,9 +21,9 @@ const (
 
 // serveMaster is the first page, followed by the schedulers. The client looks for them in lines of 255 bytes.
 func (s *Server) serveMaster(w http.ResponseWriter, r *http.Request) {
-	s.cfg.API.ServeHTTP(w, r)
+	s.API.ServeHTTP(w, r)
 	var bases []string
-	s.cfg.Node.View(func(st *state.State) { bases = s.bases(st) })
+	s.Node.View(func(st *state.State) { bases = s.bases(st) })
 	for _, base := range bases {
 		fmt.Fprintf(w, "\n<!-- <scheduler>%s%s</scheduler> -->\n", base, pathScheduler)
 	}
@@ -31,10 +31,10 @@ func (s *Server) serveMaster(w http.ResponseWriter, r *http.Request) {
 
 // bases are the addresses of all coordinators, this one's first. A client tries the next when one does not answer.
 func (s *Server) bases(st *state.State) []string {
-	all := []string{s.cfg.URL}
+	all := []string{s.URL}
 	st.Members.All(func(m *state.Member) {
 		base := baseOf(m.URL)
-		downgrade := strings.HasPrefix(s.cfg.URL, "https:") && !strings.HasPrefix(base, "https:")
+		downgrade := strings.HasPrefix(s.URL, "https:") && !strings.HasPrefix(base, "https:")
 		pinned := strings.Contains(m.URL, "#") // clients do not trust its certificate
 		if !m.Joining && !downgrade && !pinned && !slices.Contains(all, base) {
 			all = append(all, base)
@@ -67,11 +67,11 @@ func (s *Server) termsOfUse(st *state.State) []string {
 	}
 	allowed := "There is no project here yet, so you allow none."
 	if len(names) > 0 {
-		allowed = fmt.Sprintf("You allow these projects to compute on your computers: %s. You can read about them at %sprojects", strings.Join(names, ", "), s.cfg.URL)
+		allowed = fmt.Sprintf("You allow these projects to compute on your computers: %s. You can read about them at %sprojects", strings.Join(names, ", "), s.URL)
 	}
 	terms := []string{
 		allowed,
-		"Any other project waits for your yes. You can change your choice at any time at " + s.cfg.URL + pathAccount,
+		"Any other project waits for your yes. You can change your choice at any time at " + s.URL + pathAccount,
 		"All tasks run in a sandbox, and see none of your files and no network. Native programs of projects never run.",
 		"We keep your name, a hash of your email address, your credit, and some facts about your computers, such as system and memory. We send no email. No list shows your name unless you ask for it. You can close your account at any time.",
 	}
@@ -98,8 +98,8 @@ func (s *Server) masterURL(r *http.Request) string {
 	switch {
 	case r.TLS != nil:
 		return "https://" + r.Host + "/"
-	case strings.HasPrefix(s.cfg.URL, "https:"): // behind a proxy, which may have replaced the Host header
-		return s.cfg.URL
+	case strings.HasPrefix(s.URL, "https:"): // behind a proxy, which may have replaced the Host header
+		return s.URL
 	}
 	return ""
 }
@@ -118,9 +118,9 @@ func (s *Server) serveProjectConfig(w http.ResponseWriter, r *http.Request) {
 		x.text("master_url", master)
 	}
 	x.integer("min_passwd_length", minPassword)
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		x.text("name", projectName(st))
-		x.text("web_rpc_url_base", fmt.Sprintf("%sboinc/terms/%d/", s.cfg.URL, lastInTerms(st)))
+		x.text("web_rpc_url_base", fmt.Sprintf("%sboinc/terms/%d/", s.URL, lastInTerms(st)))
 		if !st.Cluster().Policy.Invites("") {
 			x.flag("invite_code_required")
 			x.flag("client_account_creation_disabled") // it has no field for the code, and sends people to the site

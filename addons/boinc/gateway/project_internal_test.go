@@ -14,7 +14,7 @@ func TestMasterURLKeepsTheTypedNameAndHTTPS(t *testing.T) {
 		{"https://proxy.example.org/", "http://127.0.0.1:7710/", "https://proxy.example.org/"},
 		{"http://127.0.0.1:7710/", "http://localhost:7710/", ""},
 	} {
-		s := &Server{cfg: Config{Core: addon.Core{URL: c.advertised}}}
+		s := &Server{Config: Config{Core: addon.Core{URL: c.advertised}}}
 		if got := s.masterURL(httptest.NewRequest(http.MethodGet, c.requested, nil)); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}

@@ -45,14 +45,12 @@ func (s *Server) reply(ctx context.Context, c *contact, answer *protocol.Exchang
 	var bases []string
 	var jobs []job
 	var images []image
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		bases, jobs = s.bases(st), bundle(st, answer.Attempts, int(c.facts.Cores))
 		images = imagesOf(st, c.held, jobs)
 		s.writeAccount(x, st, c)
 	})
-	if err := s.writeImages(x, images, bases); err != nil {
-		return nil, err
-	}
+	s.writeImages(x, images, bases)
 	s.writeMessages(x, c, answer)
 	for _, name := range c.acked {
 		x.named("result_ack", name)
@@ -93,7 +91,7 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 	x.text("team_name", st.Registry.TeamName(a.Team))
 	x.decimal("user_total_credit", cobblestones(credit.Total))
 	x.decimal("user_expavg_credit", cobblestones(credit.Recent))
-	x.integer("user_create_time", int64(a.Created/1000))
+	x.integer("user_create_time", unixTime(a.Created))
 	email, crossProject := b.Login.Email, b.CrossProject
 	if c.weak {
 		email, crossProject = c.token.emailHash(), c.token
@@ -106,7 +104,7 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 	}
 	x.decimal("host_total_credit", cobblestones(own.Total))
 	x.decimal("host_expavg_credit", cobblestones(own.Recent))
-	x.integer("host_create_time", int64(st.Host(c.host.id).Created/1000))
+	x.integer("host_create_time", unixTime(st.Host(c.host.id).Created))
 	owner := b
 	if c.weak {
 		owner = nil
@@ -123,7 +121,7 @@ func (s *Server) writeMessages(x *writer, c *contact, answer *protocol.ExchangeR
 	case c.wanted == 0:
 		x.message(inLog, "This computer has enough tasks for the next few minutes. It will get more when it needs them.")
 	default:
-		text, priority := noWork(c.whyPassedBy(answer.Reason), s.cfg.URL+pathAccount)
+		text, priority := noWork(c.whyPassedBy(answer.Reason), s.URL+pathAccount)
 		x.message(priority, text)
 	}
 	if answer.Found != nil {

@@ -36,7 +36,7 @@ type contact struct {
 
 // serveScheduler answers a scheduler request with a scheduler_reply, whatever becomes of it.
 func (s *Server) serveScheduler(w http.ResponseWriter, r *http.Request) {
-	err := s.cfg.Requests.AtLeader(w, r, maxRequest, func(body []byte) {
+	err := s.Requests.AtLeader(w, r, maxRequest, func(body []byte) {
 		x, err := s.schedule(r, body)
 		if err != nil {
 			x = s.refuse(err)
@@ -86,7 +86,7 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 	var known, off bool
 	var minClient string
 	var crossProject state.BoincHash
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		var b *state.BoincAccount
 		if b, known = st.Boinc.ByKey(c.accountKey); known {
 			c.account, c.allow, crossProject = b.Account, st.Boinc.Allowed(b), b.CrossProject
@@ -129,7 +129,7 @@ func (s *Server) authenticate(ctx context.Context, c *contact) error {
 
 // unknownKey refuses a key only if this node still leads. A former leader may have missed a new account or password.
 func (s *Server) unknownKey(ctx context.Context, refusal error) error {
-	return cmp.Or(s.cfg.Node.Verify(ctx), refusal)
+	return cmp.Or(s.Node.Verify(ctx), refusal)
 }
 
 // Bytes of disk for the application and a job.
@@ -181,14 +181,14 @@ func (s *Server) followCrossProject(ctx context.Context, c *contact, has state.B
 		return nil
 	}
 	var isToken bool // the client has just changed from the weak key to the full key
-	s.cfg.Node.View(func(st *state.State) { _, _, isToken = st.HostByKey(hostToken(c.crossProject).hostKey()) })
+	s.Node.View(func(st *state.State) { _, _, isToken = st.HostByKey(hostToken(c.crossProject).hostKey()) })
 	if isToken {
 		return nil
 	}
 	if s.limits.crossProjects.take(c.accountKey) != nil {
 		return nil // the client says it again
 	}
-	_, err := s.cfg.Node.Propose(ctx, &state.ChangeBoincAccount{Key: c.accountKey, CrossProject: c.crossProject})
+	_, err := s.Node.Propose(ctx, &state.ChangeBoincAccount{Key: c.accountKey, CrossProject: c.crossProject})
 	return err
 }
 
@@ -226,7 +226,7 @@ func (s *Server) reportsOf(c *contact, f *finished, ids []task.AttemptID) (repor
 	if f.exit == 0 {
 		c.reported, c.ran = c.reported+len(ids), c.ran+f.seconds
 	}
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		for _, id := range ids {
 			if at := slices.IndexFunc(brought, func(r protocol.Report) bool { return r.Attempt == id }); at >= 0 {
 				reports = append(reports, brought[at])

@@ -33,7 +33,7 @@ const maxCached = 1 << 16 // values in each cache of what takes long to compute 
 
 // Server answers BOINC's clients, account managers and statistics sites, and hands all else to the API.
 type Server struct {
-	cfg   Config
+	Config
 	mux   http.ServeMux
 	turns *turns
 
@@ -50,7 +50,7 @@ type Server struct {
 // New makes a server.
 func New(cfg Config) *Server {
 	cfg.URL = baseOf(cfg.URL)
-	s := &Server{cfg: cfg, turns: newTurns(), limits: newAccountLimits()}
+	s := &Server{Config: cfg, turns: newTurns(), limits: newAccountLimits()}
 	s.modules.Capacity, s.accountKeys.Capacity, s.tickets.Capacity = maxCached, maxCached, maxCached
 	for pattern, serve := range s.routes() {
 		s.mux.HandleFunc(pattern, s.ifEnabled(serve))
@@ -61,7 +61,7 @@ func New(cfg Config) *Server {
 
 // Enabled reports whether this node serves BOINC clients.
 func (s *Server) Enabled() bool {
-	return !s.cfg.OnDemand || s.publishedApplication() != nil && CheckAddress(s.cfg.URL) == nil
+	return !s.OnDemand || s.publishedApplication() != nil && CheckAddress(s.URL) == nil
 }
 
 // ifEnabled leaves a route to the API while BOINC is off.
@@ -70,10 +70,10 @@ func (s *Server) ifEnabled(serve http.HandlerFunc) http.HandlerFunc {
 		switch {
 		case s.Enabled():
 			serve(w, r)
-		case strings.HasPrefix(r.URL.Path, "/boinc/") && !s.cfg.Node.Serving():
+		case strings.HasPrefix(r.URL.Path, "/boinc/") && !s.Node.Serving():
 			notNow(w) // this node may be behind, and a client gives up a job after a 404
 		default:
-			s.cfg.API.ServeHTTP(w, r)
+			s.API.ServeHTTP(w, r)
 		}
 	}
 }
@@ -90,9 +90,9 @@ func (s *Server) routes() map[string]http.HandlerFunc {
 
 		// Accounts and statistics.
 		"GET /get_project_config.php": s.serveProjectConfig,
-		"GET /notices.php":            s.serveNotices,
-		"GET /" + pathNews:            s.serveNews,
-		"GET /stats/{file}":           s.serveStatistics,
+		"GET /notices.php":            s.ifOpen(s.serveNotices),
+		"GET /" + pathNews:            s.ifOpen(s.serveNews),
+		"GET /stats/{file}":           s.ifOpen(s.serveStatistics),
 
 		"GET /" + pathAccount:  s.serveForm(web.BoincLogIn),
 		"POST /" + pathAccount: s.serveSubmission(web.BoincLogIn, s.submitAccount),
@@ -139,4 +139,15 @@ func AcceptDoubleSlashes(next http.Handler) http.Handler {
 func baseOf(url string) string {
 	url, _, _ = strings.Cut(url, "#")
 	return strings.TrimSuffix(url, "/") + "/"
+}
+
+// ifOpen answers with status 503 while accounts are unavailable.
+func (s *Server) ifOpen(serve http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if err := s.accountsOpen(); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		serve(w, r)
+	}
 }

@@ -42,10 +42,6 @@ func teamID(team string) int64 {
 }
 
 func (s *Server) serveStatistics(w http.ResponseWriter, r *http.Request) {
-	if err := s.accountsOpen(); err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
-	}
 	name := r.PathValue("file")
 	latest := s.export.Get(exportKept, s.newExport)
 	content := latest.files[name]
@@ -64,7 +60,7 @@ func (s *Server) serveStatistics(w http.ResponseWriter, r *http.Request) {
 func (s *Server) newExport() export {
 	now := time.Now()
 	var t statistics
-	s.cfg.Node.View(t.read) // it only copies: the state waits meanwhile
+	s.Node.View(t.read) // it only copies: the state waits meanwhile
 	return export{now, t.files(now.Unix())}
 }
 

@@ -99,7 +99,7 @@ func (u *upload) read(e element) (err error) {
 
 // serveUpload is BOINC's file_upload_handler.
 func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request) {
-	body := bufio.NewReaderSize(io.LimitReader(s.cfg.Uploads.Moving(w, r), maxUploadHead+maxUpload), maxUploadHead)
+	body := bufio.NewReaderSize(io.LimitReader(s.Uploads.Moving(w, r), maxUploadHead+maxUpload), maxUploadHead)
 	begin, _ := body.Peek(maxUploadHead) // an error comes again when it is read up to there
 	u, length, err := parseUpload(begin)
 	if err != nil {
@@ -111,8 +111,8 @@ func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request) {
 	from, err := s.senderOf(d)
 	switch {
 	case u.asksSize && !errors.Is(err, errUnknownJob):
-		begun, _ := s.cfg.Uploads.Begun(from.file) // 0 without a ticket, or where the disk fails
-		answerSize(w, max(0, begun-1))             // a client that hears the whole size takes its file for delivered
+		begun, _ := s.Uploads.Begun(from.file) // 0 without a ticket, or where the disk fails
+		answerSize(w, max(0, begun-1))         // a client that hears the whole size takes its file for delivered
 		return
 	case err == nil:
 		d.Reports, err = s.receive(r, &u, from, body, r.ContentLength-int64(length))
@@ -136,7 +136,7 @@ func (s *Server) receive(r *http.Request, u *upload, from sender, body io.Reader
 		return s.unpack(r, u, from, body)
 	}
 	var reports []protocol.Report
-	err := s.cfg.Uploads.Continue(r, from.file, int64(u.offset), int64(u.size), body, func(whole io.Reader) (err error) {
+	err := s.Uploads.Continue(r, from.file, int64(u.offset), int64(u.size), body, func(whole io.Reader) (err error) {
 		reports, err = s.unpack(r, u, from, whole)
 		return err
 	})
@@ -153,7 +153,7 @@ func (s *Server) unpack(r *http.Request, u *upload, from sender, whole io.Reader
 			return fmt.Errorf("%w: attempt %d does not belong to this job", formats.ErrMalformed, id)
 		}
 		inMemory.N += min(f.Size, maxUpload) // these bytes only pass through
-		return s.cfg.Uploads.PutOutput(r, from.host.key, id, f, content)
+		return s.Uploads.PutOutput(r, from.host.key, id, f, content)
 	})
 	switch _, broken := io.Copy(io.Discard, file); {
 	case broken != nil || hex.EncodeToString(sum.Sum(nil)) != u.md5:
@@ -184,7 +184,7 @@ func (s *Server) senderOf(d *delivery) (sender, error) {
 	from := sender{attempts: AttemptsOf(d.Job)}
 	var account task.Key
 	var limits task.Limits // the same for all of a job's tasks
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		for _, id := range from.attempts {
 			if a, ok := st.Attempt(id); ok {
 				stage, owner := st.Stage(a.Stage), st.Host(a.Host)
@@ -216,7 +216,7 @@ func (s *Server) deliver(w http.ResponseWriter, r *http.Request, d *delivery) {
 
 // serveDelivery takes the reports of an upload. A host that calls this by itself can do no more than any client can.
 func (s *Server) serveDelivery(w http.ResponseWriter, r *http.Request) {
-	if err := s.cfg.Requests.AtLeader(w, r, maxReports, func(body []byte) { answerUpload(w, s.report(r, body)) }); err != nil {
+	if err := s.Requests.AtLeader(w, r, maxReports, func(body []byte) { answerUpload(w, s.report(r, body)) }); err != nil {
 		answerUpload(w, err)
 	}
 }
@@ -230,7 +230,7 @@ func (s *Server) report(r *http.Request, body []byte) error {
 	from, err := s.senderOf(&d)
 	switch {
 	case errors.Is(err, errUnknownJob): // a node that leads no more may have missed the job (R1)
-		return cmp.Or(s.cfg.Node.Verify(r.Context()), errUnwanted)
+		return cmp.Or(s.Node.Verify(r.Context()), errUnwanted)
 	case len(d.Reports) == 0:
 		return protocol.Refuse(protocol.CodeNoLeader, "this coordinator does not know the task yet")
 	case err != nil:
@@ -243,7 +243,7 @@ func (s *Server) report(r *http.Request, body []byte) error {
 	}
 	defer done()
 	x := protocol.Exchange{Reports: slices.DeleteFunc(d.Reports, func(r protocol.Report) bool { return !slices.Contains(ids, r.Attempt) })}
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		x.Facts = st.Host(h.id).Facts
 		st.OpenOf(h.id, func(id task.AttemptID, _ *state.Attempt) {
 			if !slices.ContainsFunc(x.Reports, func(r protocol.Report) bool { return r.Attempt == id }) {
@@ -253,7 +253,7 @@ func (s *Server) report(r *http.Request, body []byte) error {
 	})
 	e := s.envelope(h.key, uploadSession, func(last uint64) uint64 { return last + 1 })
 	e.Purpose, e.Payload = protocol.PurposeExchange, wire.Marshal(&x)
-	_, err = s.cfg.Requests.Exchange(r, e)
+	_, err = s.Requests.Exchange(r, e)
 	return err
 }
 

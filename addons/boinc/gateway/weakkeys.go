@@ -48,7 +48,7 @@ func parseWeakKey(text string) (_ weakKey, ok bool) {
 // verifyWeakKey returns the public key of a weak key's account, and false if the weak key is forged or revoked.
 func (s *Server) verifyWeakKey(k weakKey) (account task.Key, ok bool) {
 	var message []byte
-	s.cfg.Node.View(func(st *state.State) {
+	s.Node.View(func(st *state.State) {
 		if b, open := st.Boinc.ByID(k.account); open {
 			account, message = st.Account(k.account).Key, weakKeyMessage(b.Login)
 		}
@@ -68,7 +68,7 @@ type hostToken state.BoincHash
 
 // enrolWeak always creates a new host. It ignores the host_cpid, which other projects know and strangers could guess.
 func (s *Server) enrolWeak(r *http.Request, c *contact) error {
-	err := takeBoth(&s.limits.weakHostsFrom, s.cfg.Forward.Network(r), &s.limits.weakHosts)
+	err := takeBoth(&s.limits.weakHostsFrom, s.Forward.Network(r), &s.limits.weakHosts)
 	if err != nil {
 		return errTooManyHosts
 	}
