@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -124,12 +125,8 @@ func (c *Config) complete() error {
 	if c.MaxConnections < 0 || c.MaxPerHost < 0 {
 		return fmt.Errorf("connection limits must not be negative, got %d in total and %d per address", c.MaxConnections, c.MaxPerHost)
 	}
-	if c.MaxConnections == 0 {
-		c.MaxConnections = DefaultConnections
-	}
-	if c.Timing == (consensus.Timing{}) {
-		c.Timing = consensus.TimingLAN()
-	}
+	c.MaxConnections = cmp.Or(c.MaxConnections, DefaultConnections)
+	c.Timing = cmp.Or(c.Timing, consensus.TimingLAN())
 	return nil
 }
 

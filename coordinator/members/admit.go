@@ -65,7 +65,7 @@ func joinHandler(serve func(*http.Request, joinRequest) (int, joinAnswer)) http.
 func (m *Members) serveJoin(r *http.Request, q joinRequest) (int, joinAnswer) {
 	number, err := m.checkToken(r, q)
 	if err != nil {
-		return http.StatusForbidden, joinAnswer{Error: err.Error(), Refused: true}
+		return http.StatusForbidden, refuse("%v", err).answer
 	}
 	if err := task.CheckHandle(string(q.Node)); err != nil || q.Key.IsZero() {
 		return http.StatusBadRequest, refuse("a node needs a name and a key: %v", err).answer

@@ -355,12 +355,7 @@ func (m *Members) checkQuorumOnce(ctx context.Context, without task.NodeID, chan
 	if err != nil {
 		return err
 	}
-	var stay []state.Member
-	for _, member := range m.all() {
-		if voters[member.Node] {
-			stay = append(stay, member)
-		}
-	}
+	stay := slices.DeleteFunc(m.all(), func(p state.Member) bool { return !voters[p.Node] })
 	answer, know := 0, 0
 	for _, q := range m.askAll(ctx, stay) {
 		if q.err != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/ecdsa"
 	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -50,10 +49,7 @@ func NewGroup(urls []string, keyFile string) (*Group, error) {
 // derive returns a value that only holders of the cluster key can compute. It depends on the cluster's current
 // certificate authority, which changes in a restore, so the old nodes' tokens are useless afterwards.
 func (g *Group) derive(purpose string, authority task.Digest) []byte {
-	mac := hmac.New(sha256.New, g.key)
-	mac.Write([]byte("sheaf group 1 " + purpose + "\n"))
-	mac.Write(authority[:])
-	return mac.Sum(nil)
+	return keyedHash(g.key, "sheaf group 1 "+purpose+"\n", authority[:])
 }
 
 // GroupProof tells a new node of the group which authority to expect on the coordinators' port.

@@ -131,9 +131,7 @@ func (id *Identity) CertificateAuthority() (*peers.Authority, error) {
 
 // MetricsToken lets its bearer read the metrics of every node of the cluster.
 func (id *Identity) MetricsToken() string {
-	mac := hmac.New(sha256.New, id.Secret)
-	mac.Write([]byte("sheaf metrics token 1"))
-	return hex.EncodeToString(mac.Sum(nil)[:16])
+	return hex.EncodeToString(keyedHash(id.Secret, "sheaf metrics token 1", nil)[:16])
 }
 
 // nameOf is a new node's name: the given one, or one made of its key, so that a node that has to ask again asks under
@@ -201,4 +199,11 @@ func WriteNodeKey(dir string, key *ecdsa.PrivateKey) error {
 
 func writeKey(path string, der []byte) error {
 	return fsutil.WriteFileAtomic(path, pem.EncodeToMemory(&pem.Block{Type: pemKey, Bytes: der}), 0o600)
+}
+
+// keyedHash returns the HMAC-SHA256 of a label followed by data.
+func keyedHash(key []byte, label string, data []byte) []byte {
+	mac := hmac.New(sha256.New, key)
+	mac.Write(append([]byte(label), data...))
+	return mac.Sum(nil)
 }

@@ -2,7 +2,6 @@ package members
 
 import (
 	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
@@ -34,10 +33,7 @@ var errToken = errors.New("not a join token")
 
 // sealToken completes a token.
 func sealToken(secret []byte, t joinToken) joinToken {
-	mac := hmac.New(sha256.New, secret)
-	mac.Write([]byte("sheaf join token 2\n"))
-	mac.Write(t.encode()[:tokenBytes-len(t.Proof)])
-	copy(t.Proof[:], mac.Sum(nil))
+	copy(t.Proof[:], keyedHash(secret, "sheaf join token 2\n", t.encode()[:tokenBytes-len(t.Proof)]))
 	return t
 }
 
