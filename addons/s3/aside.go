@@ -93,16 +93,15 @@ func (s *Store) copyOf(ctx context.Context, digest task.Digest, size int64, from
 // bringBack returns a blob that was put aside to its place. why says that it is not there; it is returned if it is not
 // aside either.
 func (s *Store) bringBack(ctx context.Context, digest task.Digest, why error) error {
-	var last storage.Aside
-	found := false
+	var last *storage.Aside
 	err := s.eachAside(ctx, "aside/"+digest.String()+"/", func(a storage.Aside) error {
-		last, found = a, true
+		last = &a
 		return nil
 	})
 	switch {
 	case err != nil:
 		return err
-	case !found:
+	case last == nil:
 		return why
 	}
 	return s.copyOf(ctx, digest, last.Size, s.asideName(digest, last.Stamp), s.blobName(digest))

@@ -2,10 +2,8 @@ package web
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 const newsOnOverview = 2 // items
@@ -31,7 +29,5 @@ func (o Overview) LatestNews() []protocol.NewsItem {
 
 // About returns the project's title, people and links.
 func (p Project) About() protocol.ProjectProfile { return p.Profile.Sanitized() }
-
-func postedOn(t task.Millis) string { return time.UnixMilli(int64(t)).UTC().Format("2 January 2006") }
 
 func hostOf(url string) string { return protocol.Link{URL: url}.Host() }

@@ -50,7 +50,7 @@ func parse(more template.FuncMap) *template.Template {
 
 		"chartHours": chartHours, "fieldOf": fieldOf, "timeLeft": timeLeft, "finished": finished, "barOfShares": barOfShares,
 
-		"contactURL": protocol.ContactURL, "postedOn": postedOn, "hostOf": hostOf,
+		"contactURL": protocol.ContactURL, "hostOf": hostOf,
 	}
 	return template.Must(template.New("").Funcs(funcs).Funcs(more).ParseFS(templates, "templates/*.html"))
 }
