@@ -23,7 +23,7 @@ type blobKey struct {
 func (b blobKey) path() string { return string(b.area) + "/" + b.digest.String() }
 
 func notFound(digest task.Digest) error {
-	return fmt.Errorf("blob %s: %w", digest, storage.ErrNotFound)
+	return storage.About(digest, storage.ErrNotFound)
 }
 
 // maxFetches bounds the blobs that are fetched at a time for readers, and again for replication. Each takes a connection

@@ -46,13 +46,13 @@ type batch struct {
 // count the copy towards a majority of members that are not.
 func (s *Store) Handler(changes func() uint64) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("PUT "+pathPrefix+"{area}/{digest}", asOf(changes, s.servePut))
-	mux.HandleFunc("GET "+pathPrefix+"{area}/{digest}", s.serveGet)
-	mux.HandleFunc("POST "+pathPrefix+"{area}/{digest}/fetch", asOf(changes, s.serveFetch))
-	mux.HandleFunc("POST "+pathPrefix+"{area}", asOf(changes, s.serveBatch))
-	mux.HandleFunc("GET "+pathPrefix+"{area}", s.serveList)
-	mux.HandleFunc("POST "+pathPrefix+"{area}/read", s.serveReadBatch)
-	mux.HandleFunc("POST "+pathPrefix+"{area}/keep", asOf(changes, s.serveKeep))
+	mux.HandleFunc("PUT "+pathPrefix+"{area}/{digest}", asOf(changes, s.forBlob(s.servePut)))
+	mux.HandleFunc("GET "+pathPrefix+"{area}/{digest}", s.forBlob(s.serveGet))
+	mux.HandleFunc("POST "+pathPrefix+"{area}/{digest}/fetch", asOf(changes, s.forBlob(s.serveFetch)))
+	mux.HandleFunc("POST "+pathPrefix+"{area}", asOf(changes, s.forArea(serveBatch)))
+	mux.HandleFunc("GET "+pathPrefix+"{area}", s.forArea(serveList))
+	mux.HandleFunc("POST "+pathPrefix+"{area}/read", s.forArea(serveReadBatch))
+	mux.HandleFunc("POST "+pathPrefix+"{area}/keep", asOf(changes, s.forArea(serveKeep)))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := s.noteTime(r); err != nil {
 			answer(w, err)
@@ -74,31 +74,30 @@ func asOf(changes func() uint64, serve http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-func (s *Store) area(w http.ResponseWriter, r *http.Request) (storage.Blobs, bool) {
-	local, ok := s.local[Area(r.PathValue("area"))]
-	if !ok {
-		http.NotFound(w, r)
+// forArea passes serve this node's store for the area in the request's path.
+func (s *Store) forArea(serve func(http.ResponseWriter, *http.Request, storage.Blobs)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if local, ok := s.local[Area(r.PathValue("area"))]; ok {
+			serve(w, r, local)
+		} else {
+			http.NotFound(w, r)
+		}
 	}
-	return local, ok
 }
 
-// blobOf returns the blob that a request's path names, or answers with an error.
-func (s *Store) blobOf(w http.ResponseWriter, r *http.Request) (blobKey, bool) {
-	if _, ok := s.area(w, r); !ok {
-		return blobKey{}, false
-	}
-	digest, err := task.ParseDigest(r.PathValue("digest"))
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-	}
-	return blobKey{Area(r.PathValue("area")), digest}, err == nil
+// forBlob passes serve the blob that the request's path names.
+func (s *Store) forBlob(serve func(http.ResponseWriter, *http.Request, blobKey)) http.HandlerFunc {
+	return s.forArea(func(w http.ResponseWriter, r *http.Request, _ storage.Blobs) {
+		digest, err := task.ParseDigest(r.PathValue("digest"))
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		serve(w, r, blobKey{Area(r.PathValue("area")), digest})
+	})
 }
 
-func (s *Store) servePut(w http.ResponseWriter, r *http.Request) {
-	blob, ok := s.blobOf(w, r)
-	if !ok {
-		return
-	}
+func (s *Store) servePut(w http.ResponseWriter, r *http.Request, blob blobKey) {
 	if r.ContentLength < 0 {
 		http.Error(w, "missing Content-Length header", http.StatusBadRequest)
 		return
@@ -109,11 +108,7 @@ func (s *Store) servePut(w http.ResponseWriter, r *http.Request) {
 // batchBuffers holds the memory that batches were read into.
 var batchBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-func (s *Store) serveBatch(w http.ResponseWriter, r *http.Request) {
-	local, ok := s.area(w, r)
-	if !ok {
-		return
-	}
+func serveBatch(w http.ResponseWriter, r *http.Request, local storage.Blobs) {
 	body := batchBuffers.Get().(*bytes.Buffer)
 	defer batchBuffers.Put(body) // stores keep nothing of a batch
 	b, err := readBatch(body, r.Body, r.ContentLength)
@@ -125,11 +120,7 @@ func (s *Store) serveBatch(w http.ResponseWriter, r *http.Request) {
 }
 
 // serveGet sends a blob, or its end from the offset in a Range header.
-func (s *Store) serveGet(w http.ResponseWriter, r *http.Request) {
-	blob, ok := s.blobOf(w, r)
-	if !ok {
-		return
-	}
+func (s *Store) serveGet(w http.ResponseWriter, r *http.Request, blob blobKey) {
 	b, err := s.local[blob.area].Open(r.Context(), blob.digest)
 	if err != nil {
 		answer(w, err)
@@ -174,11 +165,7 @@ const keepAliveEvery = 5 * time.Second
 
 // serveFetch fetches a blob from the node that the request names. The body of the answer is a space every few seconds
 // while that runs, and then the outcome: an HTTP status, a space and a message.
-func (s *Store) serveFetch(w http.ResponseWriter, r *http.Request) {
-	blob, ok := s.blobOf(w, r)
-	if !ok {
-		return
-	}
+func (s *Store) serveFetch(w http.ResponseWriter, r *http.Request, blob blobKey) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	outcome := make(chan error, 1)
@@ -258,11 +245,7 @@ const (
 )
 
 // serveReadBatch sends those of the wanted blobs that are here, whole and small.
-func (s *Store) serveReadBatch(w http.ResponseWriter, r *http.Request) {
-	local, ok := s.area(w, r)
-	if !ok {
-		return
-	}
+func serveReadBatch(w http.ResponseWriter, r *http.Request, local storage.Blobs) {
 	q, err := readDigests(frameWanted, maxWanted, r.Body)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -285,7 +268,7 @@ func (s *Store) serveReadBatch(w http.ResponseWriter, r *http.Request) {
 		b.Blobs = append(b.Blobs, storage.Small{Digest: d, Bytes: content})
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	_, _ = newMovingWriter(w).Write(wire.Seal(frameBatch, wire.Marshal(b))) // a peer that went away asks again
+	_, _ = newMovingWriter(w).Write(wire.SealValue(frameBatch, b)) // a peer that went away asks again
 }
 
 // readBatch reads a batch of about size bytes into body, whose memory the returned blobs share.

@@ -34,12 +34,12 @@ type keeper interface {
 }
 
 // keepLocal asks this node's store to keep blobs, and returns those that it does not have.
-func (s *Store) keepLocal(ctx context.Context, area Area, want []task.Digest) (missing []task.Digest, err error) {
-	if k, ok := s.local[area].(keeper); ok {
+func keepLocal(ctx context.Context, local storage.Blobs, want []task.Digest) (missing []task.Digest, err error) {
+	if k, ok := local.(keeper); ok {
 		return k.Keep(ctx, want)
 	}
 	for _, d := range want {
-		ok, err := s.local[area].Has(ctx, d)
+		ok, err := local.Has(ctx, d)
 		if err != nil {
 			return nil, err
 		}
@@ -81,7 +81,7 @@ func (p Part) Missing(ctx context.Context, want []task.Digest) (missing []task.D
 }
 
 func (s *Store) missing(ctx context.Context, area Area, want []task.Digest) (missing []task.Digest, err error) {
-	notHere, err := s.keepLocal(ctx, area, want)
+	notHere, err := keepLocal(ctx, s.local[area], want)
 	if err != nil || s.shared(area, 0) {
 		return notHere, err
 	}
@@ -218,20 +218,17 @@ func readDigests(want uint16, most int, r io.Reader) ([]task.Digest, error) {
 	return d.Digests, err
 }
 
-func (s *Store) serveKeep(w http.ResponseWriter, r *http.Request) {
-	if _, ok := s.area(w, r); !ok {
-		return
-	}
+func serveKeep(w http.ResponseWriter, r *http.Request, local storage.Blobs) {
 	want, err := readDigests(frameKeep, keepAtOnce, r.Body)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	missing, err := s.keepLocal(r.Context(), Area(r.PathValue("area")), want)
+	missing, err := keepLocal(r.Context(), local, want)
 	if err != nil {
 		answer(w, err)
 		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	_, _ = newMovingWriter(w).Write(wire.Seal(frameMissing, wire.Marshal(digestList{missing}))) // a peer that went away asks again
+	_, _ = newMovingWriter(w).Write(wire.SealValue(frameMissing, digestList{missing})) // a peer that went away asks again
 }

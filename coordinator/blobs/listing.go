@@ -104,11 +104,7 @@ func readList(r io.Reader, fn func(Listed) error) error {
 	}
 }
 
-func (s *Store) serveList(w http.ResponseWriter, r *http.Request) {
-	local, ok := s.area(w, r)
-	if !ok {
-		return
-	}
+func serveList(w http.ResponseWriter, r *http.Request, local storage.Blobs) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	// The list has no write deadline: its reader pauses while it copies the blobs that it has read about, which can take
 	// hours. TCP's keep-alive ends the list of a peer that has died.

@@ -104,7 +104,7 @@ func readOutcome(r io.Reader) error {
 }
 
 func (p remotePeer) Keep(ctx context.Context, area Area, want []task.Digest) (missing []task.Digest, err error) {
-	res, err := p.do(ctx, call{method: http.MethodPost, path: string(area) + "/keep", body: wire.Seal(frameKeep, wire.Marshal(digestList{want}))})
+	res, err := p.do(ctx, call{method: http.MethodPost, path: string(area) + "/keep", body: wire.SealValue(frameKeep, digestList{want})})
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +140,7 @@ func (p remotePeer) Get(ctx context.Context, area Area, digest task.Digest, offs
 }
 
 func (p remotePeer) GetBatch(ctx context.Context, area Area, digests []task.Digest) ([]storage.Small, error) {
-	res, err := p.do(ctx, call{method: http.MethodPost, path: string(area) + "/read", body: wire.Seal(frameWanted, wire.Marshal(digestList{digests}))})
+	res, err := p.do(ctx, call{method: http.MethodPost, path: string(area) + "/read", body: wire.SealValue(frameWanted, digestList{digests})})
 	if err != nil {
 		return nil, err
 	}
