@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -179,7 +180,7 @@ func (r *Reader) large(ctx context.Context, plain []byte, v Visitor) error {
 	if l.Area != Public && l.Area != Outputs || l.Size < 0 {
 		return fmt.Errorf("blob %s: invalid area (%d) or size (%d bytes)", l.Digest, l.Area, l.Size)
 	}
-	b := &body{reader: r, left: l.Size, sum: sha256.New(), digest: &l.Digest}
+	b := &body{reader: r, left: l.Size, sum: hashing.New(), digest: &l.Digest}
 	r.counts.count(l.Area, l.Size)
 	return b.visit(func() error { return v.Large(ctx, l.Area, l.Digest, l.Size, b) })
 }
@@ -200,7 +201,7 @@ func (r *Reader) snapshot(ctx context.Context, plain []byte, v Visitor) (*uint64
 	if err := wire.Unmarshal(plain, &s); err != nil {
 		return nil, err
 	}
-	b := &body{reader: r, left: s.Size, sum: sha256.New()}
+	b := &body{reader: r, left: s.Size, sum: hashing.New()}
 	return &s.Index, b.visit(func() error { return v.Snapshot(ctx, s.Index, s.Size, b) })
 }
 
@@ -227,7 +228,7 @@ type body struct {
 	reader *Reader
 	part   []byte
 	left   int64
-	sum    hash.Hash
+	sum    *hashing.Hasher
 	digest *task.Digest // nil: what it holds is checked by others
 	failed error        // of the file
 }
@@ -259,7 +260,7 @@ func (b *body) Read(p []byte) (int, error) {
 
 func (b *body) end() error {
 	if b.digest != nil {
-		if got := task.Digest(b.sum.Sum(nil)); got != *b.digest {
+		if got := b.sum.Digest(); got != *b.digest {
 			b.failed = fmt.Errorf("blob %s: its bytes have digest %s", *b.digest, got)
 			return io.ErrUnexpectedEOF
 		}

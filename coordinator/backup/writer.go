@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -209,7 +210,7 @@ func (w *writer) large(a Area, d task.Digest, size int64, fill func(io.Writer) e
 	start, before := w.size, cloneHash(w.sum)
 	err := w.frame(frameLarge, wire.Marshal(large{a, d, size}))
 	if err == nil {
-		p := &parts{writer: w, sum: sha256.New()}
+		p := &parts{writer: w, sum: hashing.New()}
 		if err = fill(p); err == nil {
 			err = p.end(d, size)
 		}
@@ -227,16 +228,14 @@ func (w *writer) large(a Area, d task.Digest, size int64, fill func(io.Writer) e
 // parts cuts bytes into parts.
 type parts struct {
 	*writer
-	buf  []byte
-	sum  hash.Hash
-	size int64
+	buf []byte
+	sum *hashing.Hasher
 }
 
 // Write adds bytes.
 func (p *parts) Write(b []byte) (int, error) {
 	n := len(b)
 	p.sum.Write(b)
-	p.size += int64(n)
 	for len(b) > 0 {
 		k := min(len(b), partBytes-len(p.buf))
 		p.buf, b = append(p.buf, b[:k]...), b[k:]
@@ -259,8 +258,8 @@ func (p *parts) send() error {
 }
 
 func (p *parts) end(d task.Digest, size int64) error {
-	if got := task.Digest(p.sum.Sum(nil)); got != d || p.size != size {
-		return fmt.Errorf("blob %s of %d bytes: %w: received %d bytes with digest %s", d, size, storage.ErrMismatch, p.size, got)
+	if got := p.sum.Digest(); got != d || p.sum.Size != size {
+		return fmt.Errorf("blob %s of %d bytes: %w: received %d bytes with digest %s", d, size, storage.ErrMismatch, p.sum.Size, got)
 	}
 	return p.send()
 }
@@ -282,7 +281,7 @@ func (w *writer) finish(m Manifest, size int64, state io.Reader) (Manifest, erro
 	if err := w.frame(frameSnapshot, wire.Marshal(snapshot{m.Index, size})); err != nil {
 		return m, err
 	}
-	p := &parts{writer: w, sum: sha256.New()}
+	p := &parts{writer: w, sum: hashing.New()}
 	n, err := io.Copy(p, state)
 	if err == nil {
 		err = p.send()
