@@ -98,11 +98,9 @@ type files struct {
 func openFiles(f files, log *slog.Logger) (*logStore, *snapshots, error) {
 	filer := newSegments(f.logs, f.vfs)
 	err := filer.finishRotation(f.logs, f.meta)
-	var w *logStore
+	w := &logStore{codec: &codec{}}
 	if err == nil {
-		w, err = newLogStore(func(c wal.Codec) (*wal.WAL, error) {
-			return wal.Open(f.logs, wal.WithSegmentSize(f.segmentBytes), wal.WithLogger(hclogTo(log)), wal.WithMetaStore(f.meta), wal.WithSegmentFiler(filer), wal.WithCodec(c))
-		})
+		w.WAL, err = wal.Open(f.logs, wal.WithSegmentSize(f.segmentBytes), wal.WithLogger(hclogTo(log)), wal.WithMetaStore(f.meta), wal.WithSegmentFiler(filer), wal.WithCodec(w.codec))
 	}
 	if err != nil {
 		if !fsutil.IsNoSpace(err) && !fsutil.IsOutOfDescriptors(err) {

@@ -78,6 +78,8 @@ func (g *guard) IsMonotonic() bool {
 	return ok && m.IsMonotonic()
 }
 
+var _ raft.MonotonicLogStore = (*guard)(nil)
+
 func (g *guard) Set(k, v []byte) error {
 	return g.write("the vote", func() error { return g.StableStore.Set(k, v) })
 }
@@ -85,12 +87,6 @@ func (g *guard) Set(k, v []byte) error {
 func (g *guard) SetUint64(k []byte, v uint64) error {
 	return g.write("the vote", func() error { return g.StableStore.SetUint64(k, v) })
 }
-
-var (
-	_ raft.LogStore          = (*guard)(nil)
-	_ raft.StableStore       = (*guard)(nil)
-	_ raft.MonotonicLogStore = (*guard)(nil)
-)
 
 // guardedSnapshots are snapshots whose writing is guarded.
 type guardedSnapshots struct {

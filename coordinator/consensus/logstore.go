@@ -18,16 +18,6 @@ type logStore struct {
 	mu    sync.Mutex // held by who writes
 }
 
-// newLogStore opens raft-wal's log with open, which hands the codec on.
-func newLogStore(open func(wal.Codec) (*wal.WAL, error)) (*logStore, error) {
-	c := &codec{}
-	w, err := open(c)
-	if err != nil {
-		return nil, err
-	}
-	return &logStore{WAL: w, codec: c}, nil
-}
-
 // StoreLog writes one entry.
 func (l *logStore) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 

@@ -35,7 +35,9 @@ func TestLogStoreIsRaftWAL(t *testing.T) {
 		}
 		var err error
 		if turn%2 == 0 {
-			w, err = newLogStore(open)
+			own := &logStore{codec: &codec{}}
+			own.WAL, err = open(own.codec)
+			w = own
 		} else {
 			w, err = open(nil)
 		}

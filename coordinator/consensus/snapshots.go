@@ -47,8 +47,6 @@ type snapshots struct {
 	reaping sync.Mutex // a snapshot of this node and one from the leader can finish together
 }
 
-var _ raft.SnapshotStore = (*snapshots)(nil)
-
 // openSnapshots clears away what was never finished.
 func openSnapshots(d disk, path string) (*snapshots, error) {
 	s := &snapshots{disk: d, path: path}
