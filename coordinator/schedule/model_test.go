@@ -234,3 +234,11 @@ func TestPicksFollowThePlainRule(t *testing.T) {
 func (*crowd) Lands(task.StageID, uint64, task.Region) (here, elsewhere bool) { return false, true }
 
 func (*crowd) BegunBy(task.StageID, uint64, task.Millis) pinned.Set { return 0 }
+
+// Len returns the number of picks that are not settled.
+func (o *Overlay) Len() (n int) {
+	for _, p := range o.stages {
+		n += p.pending
+	}
+	return n
+}

@@ -129,8 +129,7 @@ func (o *Overlay) add(p Pick, j *job, h *Host) {
 	if country := h.Region.Country(); len(t.voters) == 0 {
 		t.country = country
 		if j.group.kind.native() {
-			class := h.Class
-			t.class = &class
+			t.class = new(h.Class)
 		}
 	} else if country != t.country {
 		t.country = manyLands
@@ -236,13 +235,4 @@ func (b *begun) drop(t *picked) {
 		b.holes++
 		t.place = 0
 	}
-}
-
-// Len is how many picks are not settled.
-func (o *Overlay) Len() int {
-	n := 0
-	for _, p := range o.stages {
-		n += p.pending
-	}
-	return n
 }
