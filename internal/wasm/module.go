@@ -321,7 +321,7 @@ func (m *module) checkWhole() error {
 		return invalid(end, "it declares %d data segments but has %d", m.dataCount, m.segments)
 	}
 	if len(m.memories) > 1 {
-		return unsupported("uses more than one memory: build without -mmultimemory (multi-memory)")
+		return errMultiMemory
 	}
 	for _, f := range m.functions {
 		if int(f) >= len(m.types) {

@@ -35,7 +35,6 @@ const (
 	opGlobalSet    opcode = 0x24
 	opTableGet     opcode = 0x25
 	opTableSet     opcode = 0x26
-	opMemorySize   opcode = 0x3f
 	opMemoryGrow   opcode = 0x40
 	opI32Const     opcode = 0x41
 	opI64Const     opcode = 0x42
@@ -181,7 +180,7 @@ func (in *instruction) decode(r *reader) {
 // zero reads the index of the only memory there can be.
 func (r *reader) zero() {
 	if b := r.byte(); b != 0 && r.err == nil {
-		r.fail(unsupported("uses more than one memory: build without -mmultimemory (multi-memory)"))
+		r.fail(errMultiMemory)
 	}
 }
 
@@ -216,7 +215,7 @@ func (in *instruction) decodeLabels(r *reader) {
 func (in *instruction) decodeAccess(r *reader, s *shape) {
 	in.index = r.u32()
 	if in.index >= 64 && in.index < 128 {
-		r.fail(unsupported("uses more than one memory: build without -mmultimemory (multi-memory)"))
+		r.fail(errMultiMemory)
 	}
 	if in.index > uint32(s.align) {
 		r.invalid("the alignment of a memory access is larger than its size")

@@ -99,14 +99,15 @@ func (m *module) plan(profile Profile, sizes PartSizes) *partition {
 
 // divisible checks the declarations of a module for what Partition does not support.
 func (m *module) divisible() bool {
-	reference := func(t ValueType) bool { return t == FuncRef || t == ExternRef }
 	return len(m.tables) == 1 && m.tables[0].of == FuncRef && len(m.memories) == 1 && m.misplaced == "" &&
 		len(m.imports) == m.importedFunctions && len(m.globals) <= maxSharedGlobals &&
 		!slices.ContainsFunc(m.exports, func(e Export) bool { return strings.HasPrefix(e.Name, sharedPrefix) }) &&
-		!slices.ContainsFunc(m.globals, func(g global) bool { return reference(g.typ) }) &&
-		!slices.ContainsFunc(m.types, func(t FuncType) bool { return slices.ContainsFunc(slices.Concat(t.Params, t.Results), reference) }) &&
+		!slices.ContainsFunc(m.globals, func(g global) bool { return g.typ.reference() }) &&
+		!slices.ContainsFunc(m.types, func(t FuncType) bool {
+			return slices.ContainsFunc(slices.Concat(t.Params, t.Results), ValueType.reference)
+		}) &&
 		!slices.ContainsFunc(m.bodies, func(b body) bool {
-			return slices.ContainsFunc(b.locals, func(g localGroup) bool { return reference(g.typ) })
+			return slices.ContainsFunc(b.locals, func(g localGroup) bool { return g.typ.reference() })
 		})
 }
 

@@ -205,9 +205,9 @@ func guess(b []byte) string {
 		}
 	}
 	head := b[:min(len(b), 512)]
-	text := bytes.ToLower(bytes.TrimLeft(head, "\ufeff \t\r\n"))
+	text := bytes.TrimLeft(head, "\ufeff \t\r\n")
 	switch {
-	case bytes.HasPrefix(text, []byte("<!doctype")), bytes.HasPrefix(text, []byte("<html")), bytes.HasPrefix(text, []byte("<")):
+	case bytes.HasPrefix(text, []byte("<")):
 		return "a web page; the download probably failed"
 	case bytes.HasPrefix(text, []byte("(")), bytes.HasPrefix(text, []byte(";;")):
 		return "WebAssembly text; assemble it with wat2wasm"
@@ -251,6 +251,8 @@ var (
 	// ErrMeter: the version of the meter is not known here. A newer Sheaf may know it.
 	ErrMeter = errors.New("unknown meter version")
 )
+
+var errMultiMemory = unsupported("uses more than one memory: build without -mmultimemory (multi-memory)")
 
 func invalid(at int, format string, args ...any) error {
 	return fmt.Errorf("%w: %s (at byte %d); build the module again, or fetch it again if it was copied", ErrInvalid, fmt.Sprintf(format, args...), at)

@@ -48,7 +48,7 @@ func (m *module) readImports(r *reader) {
 			m.globals = append(m.globals, r.globalType())
 			m.importedGlobals++
 		default:
-			if kind == 4 {
+			if kind == kindTag {
 				r.fail(unsupported("uses exceptions (an imported tag): build it with sheaf c++, or with -fno-exceptions"))
 			}
 			r.invalid("unknown import kind %d", kind)
@@ -288,7 +288,7 @@ func (m *module) readData(r *reader) {
 			r.invalid("a data segment has invalid flags %d", flags)
 		}
 		if flags == 2 && r.u32() != 0 {
-			r.fail(unsupported("uses more than one memory: build without -mmultimemory (multi-memory)"))
+			r.fail(errMultiMemory)
 		}
 		room, from := int64(1<<32), int64(-1)
 		if flags != 1 {

@@ -45,11 +45,7 @@ type looked struct {
 }
 
 func (s *Survey) function(module []byte, b body) error {
-	const (
-		f32Load, f64Load    = 0x2a, 0x2b
-		f32Abs, f64Copysign = 0x8b, 0xa6 // the first and the last that compute with floats
-		i32Sub              = 0x6b
-	)
+	const opF64Copysign = 0xa6 // the instructions from opF32Abs to this one compute with floats
 	var (
 		blocks []looked
 		in     instruction
@@ -66,7 +62,7 @@ func (s *Survey) function(module []byte, b body) error {
 		case in.op == opI32Const && frame == 1:
 			frame = 2
 		default:
-			s.StackAbove = s.StackAbove || in.op == i32Sub && frame == 2
+			s.StackAbove = s.StackAbove || in.op == opI32Sub && frame == 2
 			frame = 0
 		}
 		var now *looked
@@ -85,8 +81,8 @@ func (s *Survey) function(module []byte, b body) error {
 				now.otherwise = true
 			}
 		case now != nil:
-			now.reads = now.reads || in.op == f32Load || in.op == f64Load
-			now.computes = now.computes || in.op >= f32Abs && in.op <= f64Copysign
+			now.reads = now.reads || in.op == opF32Load || in.op == opF64Load
+			now.computes = now.computes || in.op >= opF32Abs && in.op <= opF64Copysign
 			now.otherwise = now.otherwise || in.op == opCall || in.op == opCallIndirect
 		}
 	}

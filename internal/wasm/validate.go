@@ -9,15 +9,14 @@ import (
 // validator checks functions as the appendix of the WebAssembly specification describes. It must refuse what any engine
 // refuses: an index out of range would reach the globals and locals that the rewriter adds.
 type validator struct {
-	m       *module
-	r       reader
-	stack   []ValueType // of operands
-	frames  []frame     // of blocks, the function itself first
-	locals  []localGroup
-	ends    []uint32 // where each group of locals ends
-	results []ValueType
-	in      instruction
-	tables  int // br_table instructions so far
+	m      *module
+	r      reader
+	stack  []ValueType // of operands
+	frames []frame     // of blocks, the function itself first
+	locals []localGroup
+	ends   []uint32 // where each group of locals ends
+	in     instruction
+	tables int // br_table instructions so far
 
 	slack int                  // added to maxNesting and maxHeight
 	visit func(encoded []byte) // if not nil, it is called after each instruction
@@ -57,7 +56,6 @@ func (v *validator) function(i int) error {
 	t := v.m.typeOf(v.m.importedFunctions + i)
 	v.r = b.reader(v.m.bytes)
 	v.stack, v.frames = v.stack[:0], v.frames[:0]
-	v.results = t.Results
 	v.setLocals(t.Params, b.locals)
 	v.pushFrame(opBlock, nil, t.Results)
 	for len(v.frames) > 0 && v.r.err == nil {

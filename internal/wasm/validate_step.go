@@ -38,7 +38,7 @@ func (v *validator) step() {
 	case opBrTable:
 		v.stepBrTable()
 	case opReturn:
-		v.expectAll(v.results)
+		v.expectAll(v.frames[0].ends)
 		v.unreachable()
 	case opCall, opCallIndirect:
 		v.stepCall()
