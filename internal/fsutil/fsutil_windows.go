@@ -11,14 +11,11 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// errSharingViolation is what a second opener of the lock file gets.
-const errSharingViolation = syscall.Errno(32)
-
 // openLocked opens the lock file so that others may read and not write it: on Windows that is the lock.
 func openLocked(path string) (f *os.File, err error) {
 	err = AwaitScan(func() error {
 		f, err = openAgainstWriters(path, syscall.GENERIC_READ|syscall.GENERIC_WRITE)
-		if !errors.Is(err, errSharingViolation) {
+		if !errors.Is(err, windows.ERROR_SHARING_VIOLATION) {
 			return err
 		}
 		reader, refused := openAgainstWriters(path, syscall.GENERIC_READ)
@@ -44,17 +41,10 @@ func openAgainstWriters(path string, access uint32) (*os.File, error) {
 	return os.NewFile(uintptr(h), path), nil
 }
 
-// The errors by which Windows says that a disk or a quota is full.
-const (
-	errHandleDiskFull    = syscall.Errno(39)
-	errDiskFull          = syscall.Errno(112)
-	errDiskQuotaExceeded = syscall.Errno(1295)
-)
-
 // IsNoSpace reports whether err says that a disk is full, or that its owner's share of it is.
 func IsNoSpace(err error) bool {
-	return errors.Is(err, errDiskFull) || errors.Is(err, errHandleDiskFull) ||
-		errors.Is(err, errDiskQuotaExceeded) || errors.Is(err, syscall.ENOSPC)
+	return errors.Is(err, windows.ERROR_DISK_FULL) || errors.Is(err, windows.ERROR_HANDLE_DISK_FULL) ||
+		errors.Is(err, windows.ERROR_DISK_QUOTA_EXCEEDED) || errors.Is(err, syscall.ENOSPC)
 }
 
 // keepOwner does nothing: files have the permissions of their folder.
@@ -63,18 +53,15 @@ func keepOwner(*os.File, fs.FileInfo) {}
 // Space is the room on the disk that a folder is on, in bytes: what may still be written by this user, and all of it.
 func Space(dir string) (free, total int64, err error) {
 	path, err := windows.UTF16PtrFromString(dir)
-	if err != nil {
-		return 0, 0, fmt.Errorf("checking free disk space for %s: %w", dir, err)
-	}
 	var available, whole uint64
-	if err := windows.GetDiskFreeSpaceEx(path, &available, &whole, nil); err != nil {
+	if err == nil {
+		err = windows.GetDiskFreeSpaceEx(path, &available, &whole, nil)
+	}
+	if err != nil {
 		return 0, 0, fmt.Errorf("checking free disk space for %s: %w", dir, err)
 	}
 	return int64(available), int64(whole), nil
 }
-
-// errInvalidFunction is what a file system answers that has no such call.
-const errInvalidFunction = syscall.Errno(1)
 
 // syncDir flushes a directory's own handle. NTFS then writes its log; file systems that refuse to (FAT, some network
 // shares) keep their names in their own time, and nothing more can be asked of them.
@@ -94,7 +81,7 @@ func syncDir(path string) error {
 }
 
 func unlessRefused(err error) error {
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, errInvalidFunction) {
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, windows.ERROR_INVALID_FUNCTION) {
 		return nil
 	}
 	return err
