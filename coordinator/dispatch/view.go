@@ -55,7 +55,7 @@ func (v View) Waiting(stage task.StageID, from uint64, standing validation.Stand
 	if standing == validation.Repeats {
 		return v.Work.Known(stage, from, host)
 	}
-	return v.State.Work.Waiting(stage, from, standing)
+	return v.Work.Waiting(stage, from, standing)
 }
 
 // Wanted is how many further attempts a touched task wants, and whether one may be a host's.
@@ -103,7 +103,7 @@ func (v View) Disputed(host task.HostID) iter.Seq2[task.JobNumber, schedule.Pick
 			if j, _ := v.Job(v.JobOf(stage)); j.Project != v.Host(host).Referee {
 				continue
 			}
-			for i, ok := v.State.Work.Waiting(stage, 0, validation.Settles); ok; i, ok = v.State.Work.Waiting(stage, i+1, validation.Settles) {
+			for i, ok := v.Work.Waiting(stage, 0, validation.Settles); ok; i, ok = v.Work.Waiting(stage, i+1, validation.Settles) {
 				if v.Work.MayHave(stage, i, host) && !yield(v.JobOf(stage), schedule.Pick{Stage: stage, Index: i}) {
 					return
 				}

@@ -323,7 +323,7 @@ func HostOf(a net.Addr) netip.Addr {
 	host := tcp.AddrPort().Addr().Unmap()
 	if host.Is6() && !host.IsLoopback() {
 		if p, err := host.Prefix(64); err == nil {
-			host = p.Masked().Addr()
+			host = p.Addr()
 		}
 	}
 	return host

@@ -62,9 +62,8 @@ func (r *Remote) firstCluster(ctx context.Context) (Contact, error) {
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {
-		at   protocol.Address
-		view protocol.ClusterView
-		err  error
+		Contact
+		err error
 	}
 	all := r.order()
 	answers := make(chan answer, len(all))
@@ -75,13 +74,13 @@ func (r *Remote) firstCluster(ctx context.Context) (Contact, error) {
 			asked++
 			go func() {
 				view, err := r.clusterAt(asking, at)
-				answers <- answer{at, view, err}
+				answers <- answer{Contact{at, view}, err}
 			}()
 		}
 		select {
 		case a := <-answers:
-			if r.heed(ctx, &o, a.at, a.err) {
-				return Contact{a.at, a.view}, a.err
+			if r.heed(ctx, &o, a.At, a.err) {
+				return a.Contact, a.err
 			}
 		case <-time.After(nextAfter):
 		}

@@ -160,14 +160,10 @@ func (u *upload) sendFrom(ctx context.Context, at int64, narrow bool) error {
 
 // announce sends the upload's headers without a body, with the given values for HeaderOffset and HeaderDirect.
 func (u *upload) announce(ctx context.Context, offset, direct string) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, u.at.Base+u.path, http.NoBody)
-	if err != nil {
-		return nil, &ownError{err}
-	}
-	req.Header = u.header.Clone()
-	req.Header.Set(protocol.HeaderOffset, offset)
-	req.Header.Set(protocol.HeaderDirect, direct)
-	return u.remote.roundTrip(u.at, req)
+	header := u.header.Clone()
+	header.Set(protocol.HeaderOffset, offset)
+	header.Set(protocol.HeaderDirect, direct)
+	return u.remote.ask(ctx, u.at, http.MethodPut, u.path, nil, header, nil, 0)
 }
 
 func (u *upload) where(ctx context.Context) (at int64, elsewhere string, err error) {

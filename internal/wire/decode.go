@@ -11,12 +11,12 @@ import (
 // Unmarshal decodes what this program or an equal one wrote: the log, snapshots, journals. A field that the type does
 // not have is an error, since skipping it would be guessing (R4).
 func Unmarshal(b []byte, into any, options ...Option) error {
-	return unmarshal(into, decoder{b: b, strict: true, shared: slices.Contains(options, Shared), reused: slices.Contains(options, Reused)})
+	return unmarshal(into, decoder{b: b, strict: true}, options)
 }
 
 // UnmarshalLax decodes what came over the network. Fields of newer peers that the type lacks are skipped.
 func UnmarshalLax(b []byte, into any, options ...Option) error {
-	return unmarshal(into, decoder{b: b, shared: slices.Contains(options, Shared), reused: slices.Contains(options, Reused)})
+	return unmarshal(into, decoder{b: b}, options)
 }
 
 // Option changes how a value is made of bytes.
@@ -28,7 +28,8 @@ const Shared Option = 1
 // Reused saves allocating: lists are made in the room of the value's earlier ones, which are gone then.
 const Reused Option = 2
 
-func unmarshal(into any, d decoder) error {
+func unmarshal(into any, d decoder, options []Option) error {
+	d.shared, d.reused = slices.Contains(options, Shared), slices.Contains(options, Reused)
 	x := reflect.ValueOf(into)
 	if x.Kind() != reflect.Pointer || x.Type().Elem().Kind() != reflect.Struct || x.IsNil() {
 		panic(fmt.Sprintf("wire: expected a pointer to a struct, got %T", into))

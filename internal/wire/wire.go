@@ -104,13 +104,6 @@ func (d *decoder) wide(width int) uint64 {
 	return binary.BigEndian.Uint64(b)
 }
 
-// skip passes over the content of a value without elements.
-func (d *decoder) skip(h head) {
-	if h.class == classText || h.class == classBytes || h.class == classOther {
-		d.pos += int(h.n)
-	}
-}
-
 // maxSkipDepth bounds what an unknown field may contain.
 const maxSkipDepth = 16
 
@@ -133,8 +126,10 @@ func (d *decoder) skipAny() *fault {
 		case classMap:
 			n *= 2
 		case classArray:
+		case classText, classBytes, classOther:
+			d.pos += int(n)
+			continue
 		default:
-			d.skip(h)
 			continue
 		}
 		if depth == maxSkipDepth || n > uint64(len(d.b)-d.pos) {
@@ -244,8 +239,7 @@ func newShape(t reflect.Type) *shape {
 
 func fieldsOf(t reflect.Type) []field {
 	var fields []field
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
 		name, options, _ := strings.Cut(f.Tag.Get("msgpack"), ",")
 		if name == "-" || !f.IsExported() {
 			continue

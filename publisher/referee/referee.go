@@ -69,7 +69,11 @@ func (r *Referee) Ready() bool {
 }
 
 // Offer makes local files available, so that they need not be downloaded.
-func (r *Referee) Offer(blobs []publisher.Blob) { r.files.offer(blobs) }
+func (r *Referee) Offer(blobs []publisher.Blob) {
+	for _, b := range blobs {
+		r.files.offered.Store(b.Digest, b)
+	}
+}
 
 // Submitted remembers what this machine has submitted, so that a cluster cannot later present another specification.
 func (r *Referee) Submitted(id task.JobID, spec []byte, strict bool) {

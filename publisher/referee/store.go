@@ -43,12 +43,6 @@ type opener func(context.Context) (io.ReadCloser, error)
 
 func storePath(d task.Digest) string { return filepath.Join(userdir.Work("samples"), d.String()) }
 
-func (s *store) offer(blobs []publisher.Blob) {
-	for _, b := range blobs {
-		s.offered.Store(b.Digest, b)
-	}
-}
-
 // open returns a program or an input, which it first copies from a local file or downloads if necessary.
 // Tasks that need the same file take turns, so that it is downloaded once.
 func (s *store) open(ctx context.Context, d task.Digest, limit int64) (io.ReadCloser, error) {

@@ -36,26 +36,23 @@ type Machine struct {
 // Busy is how long programs had the processors between two readings, all of them together.
 func Busy(from, to Machine) time.Duration {
 	had := func(m Machine) uint64 { return m.Total - m.Idle - m.Stolen }
-	if had(to) < had(from) {
-		return 0
-	}
-	return time.Duration(had(to)-had(from)) * ClockTick
+	return between(had(from), had(to))
 }
 
 // Left is how long the processors had nothing to do between two readings but for programs at a low priority, all of
 // them together. What the machine's own host took counts: no program did.
 func Left(from, to Machine) time.Duration {
 	left := func(m Machine) uint64 { return m.Idle + m.Low + m.Stolen }
-	if left(to) < left(from) { // the kernel corrects its counts now and then
-		return 0
-	}
-	return time.Duration(left(to)-left(from)) * ClockTick
+	return between(left(from), left(to))
 }
 
 // Own is how much Machine.Own grew between two readings.
 func Own(from, to Machine) time.Duration {
-	return time.Duration(to.Own-min(from.Own, to.Own)) * ClockTick
+	return between(from.Own, to.Own)
 }
+
+// between returns the time from one reading of a tick counter to the next, or 0 if the kernel has corrected it downwards.
+func between(from, to uint64) time.Duration { return time.Duration(to-min(from, to)) * ClockTick }
 
 // Others is how long other programs at an ordinary priority had the processors between two readings.
 func Others(from, to Machine) time.Duration {

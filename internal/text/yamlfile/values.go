@@ -226,12 +226,11 @@ func (r *Reader) Flag(path string, n *yaml.Node, to *bool) {
 
 // asked reports whether an error is a question, which then is the whole mistake.
 func (r *Reader) asked(path string, n *yaml.Node, err error) bool {
-	var question quantity.Question
-	if !errors.As(err, &question) {
-		return false
+	question, ok := errors.AsType[quantity.Question](err)
+	if ok {
+		r.Fail(n, "%s: %s", path, question)
 	}
-	r.Fail(n, "%s: %s", path, string(question))
-	return true
+	return ok
 }
 
 // Wrong says that something else stands where a value was wanted.
