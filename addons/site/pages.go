@@ -87,11 +87,11 @@ func listProjects(v *state.State, most int) (all []web.Project, more int) {
 			ended[project]++
 		}
 	})
-	v.Projects(func(id task.ProjectID, _ *state.Project) {
+	for id := range v.Projects() {
 		one := projectOf(v, id)
 		one.Running, one.Ended = running[id], ended[id]
 		all = append(all, one)
-	})
+	}
 	slices.Reverse(all)
 	slices.SortStableFunc(all, func(a, b web.Project) int { return cmp.Compare(min(b.Running, 1), min(a.Running, 1)) })
 	shown := min(len(all), most)
@@ -127,19 +127,17 @@ func (s *Site) projectPage(r *http.Request, top web.Top) (web.Page, error) {
 		}
 		page.Project = projectOf(v, id)
 		page.Jobs, page.More = views.LatestJobs(v, maxJobsShown, id)
-		version := task.VersionID(0)
-		v.Versions(func(one *state.Version) {
-			version++
+		for version, one := range v.Versions() {
 			_, app := v.ProgramVersion(version)
 			if app.Project != id {
-				return
+				continue
 			}
 			b := web.Program{App: app.Name, Digest: one.Program, Published: one.Published}
 			if on := task.PlatformOf(one.Meter); on.Native() {
 				b.System = summary.SystemName(on)
 			}
 			page.Programs = append(page.Programs, b)
-		})
+		}
 	})
 	if !found {
 		return nil, protocol.Refuse(protocol.CodeNotFound, "there is no project %q in this cluster", name)

@@ -229,6 +229,10 @@ func project(n int) *state.CreateProject {
 
 func (m *member) projects() int {
 	n := 0
-	m.node.View(func(s *state.State) { s.Projects(func(task.ProjectID, *state.Project) { n++ }) })
+	m.node.View(func(s *state.State) {
+		for range s.Projects() {
+			n++
+		}
+	})
 	return n
 }

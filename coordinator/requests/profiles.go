@@ -3,7 +3,6 @@ package requests
 import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // These functions check the sender first, so that strangers cannot have files decoded or long texts logged.
@@ -66,12 +65,12 @@ func (c *checker) mayAdd(project, what string, has func(*state.Project) bool) (e
 		if err != nil || !c.by.guest {
 			return
 		}
-		v.Projects(func(_ task.ProjectID, p *state.Project) {
+		for _, p := range v.Projects() {
 			if has(p) {
 				count++
 				replaces = replaces || p.Name == project
 			}
-		})
+		}
 	})
 	if replaces || count < maxForGuests {
 		return err

@@ -210,7 +210,6 @@ func (s *Work) assign(host task.HostID, stage task.StageID, i uint64) (slot uint
 		return 0, false
 	}
 	st := s.stages.At(stage)
-	spec := s.specs[st.Job]
 	if i >= min(st.Searched(), st.Cursor+maxAhead) || !s.running(stage) {
 		return 0, false
 	}
@@ -220,12 +219,13 @@ func (s *Work) assign(host task.HostID, stage task.StageID, i uint64) (slot uint
 	if !s.hasRecord(stage, i) || s.trust.Room(stage, host, s.cluster.Now) == 0 || !s.mayTake(stage, i, host) {
 		return 0, false
 	}
-	wait := spec.LimitsOf(st.Level).Deadline
+	limits := s.limitsOf(stage)
+	wait := limits.Deadline
 	if s.registry.isReferee(host) {
-		wait = min(wait, refereeWait+spec.LimitsOf(st.Level).Wall) // its owner's machine: it is there, or it is gone
+		wait = min(wait, refereeWait+limits.Wall) // its owner's machine: it is there, or it is gone
 	}
 	s.changeTask(stage, i, func(t *Task) {
-		if spec.Reuse && st.Level == 0 && t.Last == 0 {
+		if s.specs[st.Job].Reuse && st.Level == 0 && t.Last == 0 {
 			s.stages.Edit(stage).Given++
 		}
 		s.makeRoom(st.Job, t)

@@ -2,7 +2,6 @@ package state
 
 import (
 	"iter"
-	"math"
 
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
@@ -10,8 +9,7 @@ import (
 
 // vote returns a result as validation sees it. Results of one kind all have the output of the first of them.
 func (s *ballots) vote(slot uint32) validation.Vote {
-	a := s.work.attempts.At(slot)
-	v := validation.Vote{Exit: a.Exit, Output: a.Output, Work: a.Work}
+	v := s.work.attempts.At(slot).vote()
 	if first := s.kinds.Of(slot); first != 0 {
 		v.Output = s.work.attempts.At(first).Output
 	}
@@ -20,7 +18,7 @@ func (s *ballots) vote(slot uint32) validation.Vote {
 
 // VoteOf returns what an attempt's result counts as.
 func (s *ballots) VoteOf(id task.AttemptID) validation.Vote {
-	return s.vote(uint32(id & math.MaxUint32))
+	return s.vote(uint32(id))
 }
 
 // agree reports whether two results at one task count as equal.

@@ -136,10 +136,9 @@ func (s *State) runningOf(account task.AccountID) (ids []task.JobID) {
 	return ids
 }
 
-// dropAttempts gives the tasks that a host holds to others. It goes by slots: a restored replica has the host's
-// attempts in another order (R3).
+// dropAttempts gives the tasks that a host holds to others.
 func (s *Work) dropAttempts(host task.HostID) {
-	for _, slot := range slices.Sorted(slices.Values(s.held[host])) {
+	for _, slot := range s.heldBy(host) {
 		if a := s.attempts.At(slot); a.State == AttemptOpen {
 			s.trust.giveUp(a)
 			s.closeAttempt(slot, AttemptDropped)

@@ -90,15 +90,6 @@ func (s *Boinc) ByEmail(email BoincHash) (*BoincAccount, bool) {
 	return s.accounts.At(i), true
 }
 
-// Accounts calls fn for each one that is not closed, the oldest first.
-func (s *Boinc) Accounts(fn func(*BoincAccount)) {
-	for _, b := range s.accounts.From(0) {
-		if !b.Closed {
-			fn(b)
-		}
-	}
-}
-
 // Allowed are the names of the projects that an account allows, as protocol.Exchange wants them.
 func (s *Boinc) Allowed(b *BoincAccount) []string {
 	names := make([]string, len(b.Allow))

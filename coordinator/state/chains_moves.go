@@ -191,8 +191,9 @@ func (s *Work) FailedInPart(job task.JobNumber) bool {
 // mayTakeOver reports whether a job is done and kept, and would end no better if it ran again: no attempts ran out, and no error
 // rests on one host's word. Nor may any result rest on a site that has been removed.
 func (s *jobTable) mayTakeOver(job task.JobNumber) bool {
-	return s.jobs.At(job).State == JobDone && !s.isForgotten(job) && s.stillTrusted(s.jobs.At(job)) && !slices.ContainsFunc(s.jobs.At(job).Stages, func(id task.StageID) bool {
+	j := s.jobs.At(job)
+	return j.State == JobDone && !s.isForgotten(job) && s.stillTrusted(j) && !slices.ContainsFunc(j.Stages, func(id task.StageID) bool {
 		st := s.stages.At(id)
-		return st.Failed > 0 || st.Errors > 0 && s.specs[job].CheckOf(st.Level).Replicate < confirmed
+		return st.Failed > 0 || st.Errors > 0 && s.checkOf(id).Replicate < confirmed
 	})
 }

@@ -50,8 +50,8 @@ func (c *checker) workIndex(w, again *Work) {
 	c.expect(maps.Equal(w.numbers, again.numbers) && slices.Equal(w.active, again.active), "index: jobs %v are running, but the index has %v", again.active, w.active)
 	c.expect(w.attempts.free.Equal(&again.attempts.free), "index: mismatch in free attempt slots")
 	c.expect(maps.Equal(w.hostClaims, again.hostClaims) && maps.Equal(w.accountClaims, again.accountClaims), "index: hosts claim %v, but the index has %v", again.hostClaims, w.hostClaims)
-	for i := range again.held {
-		c.expect(slices.Equal(slices.Sorted(slices.Values(w.held[i])), slices.Sorted(slices.Values(again.held[i]))), "index: host %d holds attempts %v, but the index has %v", i, again.held[i], w.held[i])
+	for i := range task.HostID(len(again.held)) {
+		c.expect(slices.Equal(w.heldBy(i), again.heldBy(i)), "index: host %d holds attempts %v, but the index has %v", i, again.held[i], w.held[i])
 	}
 	h := &w.deadlines
 	c.expect(len(h.order) == len(again.deadlines.order), "index: %d stages have deadlines, but the index has %d", len(again.deadlines.order), len(h.order))

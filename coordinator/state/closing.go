@@ -2,7 +2,6 @@ package state
 
 import (
 	"iter"
-	"slices"
 
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -54,7 +53,7 @@ func (s *Work) freeIfEnded(host task.HostID) {
 	if !s.registry.hosts.At(host).Ended() {
 		return
 	}
-	for _, slot := range slices.Sorted(slices.Values(s.held[host])) { // a restored replica has another order (R3)
+	for _, slot := range s.heldBy(host) {
 		if a := s.attempts.At(slot); a.State == AttemptOpen {
 			s.trust.giveUp(a)
 			s.endEarly(slot)

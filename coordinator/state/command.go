@@ -287,27 +287,26 @@ func Fit(c Command, version uint16) error {
 
 func since(c Command, version uint16) uint16 {
 	need := max(firstVersion, kinds[numbers[reflect.TypeOf(c)]].since, neededBy(reflect.ValueOf(c), version))
-	if job, ok := c.(*SubmitJob); ok && hasLater(reflect.TypeFor[task.JobSpec]()) {
-		if spec, err := protocol.DecodeSpec(job.Spec); err == nil { // Apply refuses the others
-			need = max(need, neededBy(reflect.ValueOf(spec), Newest), neededByPrograms(spec))
+	switch c := any(c).(type) {
+	case *SubmitJob:
+		if spec, err := protocol.DecodeSpec(c.Spec); err == nil { // Apply refuses the others
+			need = max(need, neededBy(reflect.ValueOf(spec), Newest), neededByMeter(spec.Meter))
 			if spec.Collect == task.CollectTable { // a new value of an old field
 				need = max(need, 2)
 			}
 		}
-	}
-	if submit, ok := c.(*SubmitChain); ok {
-		if chain, err := protocol.DecodeChain(submit.Chain); err == nil {
+	case *SubmitChain:
+		if chain, err := protocol.DecodeChain(c.Chain); err == nil {
 			need = max(need, neededBy(reflect.ValueOf(chain), Newest))
 			for i := range chain.Steps {
-				need = max(need, neededByPrograms(&chain.Steps[i].Job))
+				need = max(need, neededByMeter(chain.Steps[i].Job.Meter))
 			}
 		}
-	}
-	if publish, ok := c.(*Publish); ok && task.IsImage2(publish.Meter) {
-		need = max(need, image2Since)
-	}
-	if publish, ok := c.(*Publish); ok && wasm.Large(publish.Meter) { // jobs can use only what was published
-		need = max(need, largeSince)
+	case *Publish:
+		need = max(need, neededByMeter(c.Meter))
+		if wasm.Large(c.Meter) { // jobs can use only what was published
+			need = max(need, largeSince)
+		}
 	}
 	return need
 }
@@ -319,9 +318,9 @@ const largeSince = 3
 // WebAssembly's, so even a refusal would differ between nodes (R3).
 const image2Since = 3
 
-// neededByPrograms returns the version that knows the meters of a valid job. Only its main program can bring an image.
-func neededByPrograms(spec *task.JobSpec) uint16 {
-	if task.IsImage2(spec.Meter) {
+// neededByMeter returns the version that knows a meter. In a job, only the main program can be an image.
+func neededByMeter(meter uint16) uint16 {
+	if task.IsImage2(meter) {
 		return image2Since
 	}
 	return firstVersion
@@ -380,9 +379,9 @@ func hasLater(t reflect.Type) bool {
 	case reflect.Pointer, reflect.Slice, reflect.Array:
 		has = hasLater(t.Elem())
 	case reflect.Struct:
-		for i := range t.NumField() {
-			from, _ := sinceTag(t.Field(i))
-			has = has || from > firstVersion || hasLater(t.Field(i).Type)
+		for f := range t.Fields() {
+			from, _ := sinceTag(f)
+			has = has || from > firstVersion || hasLater(f.Type)
 		}
 	}
 	later.Store(t, has)

@@ -95,7 +95,7 @@ func (s *Trust) convictAccount(stage task.StageID, i uint64, host task.HostID, r
 		Publisher: j.Account, Account: h.Account, Version: s.work.versionOf(stage), Blameless: h.Facts.Arch != r.Arch && !r.Rejects,
 		Finding: Finding{Job: j.ID, Level: s.work.stages.At(stage).Level, Index: i, Returned: returned, Accepted: r.vote().Output, At: s.cluster.Now},
 	}
-	if s.work.platformOf(stage).Native() {
+	if s.work.native(stage) {
 		c.Only = s.programOf(stage)
 	}
 	if h.Referee != 0 || s.since(c.key(), s.cluster.Now) != nil {
@@ -109,7 +109,7 @@ func (s *Trust) convictAccount(stage task.StageID, i uint64, host task.HostID, r
 		return s.work.jobOf(a.Stage).Account == c.Publisher && s.ConvictedAt(a.Stage, a.Host) != nil
 	}
 	for other := range s.registry.HostsOf(c.Account) {
-		for _, slot := range slices.Sorted(slices.Values(s.work.held[other])) {
+		for _, slot := range s.work.heldBy(other) {
 			if a := s.work.attempts.At(slot); affected(a) && s.work.running(a.Stage) {
 				s.work.excuse(slot)
 				s.work.closeAttempt(slot, AttemptDropped)

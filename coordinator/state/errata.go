@@ -96,8 +96,8 @@ func (s *reviser) toRevise(stage task.StageID) bool {
 	if st.Level == 0 {
 		return st.Bound != 0
 	}
-	below := j.Stages[st.Level-1]
-	return s.work.stages.At(below).Revised == s.work.stages.At(below).Count && s.Errata(below) > 0
+	below := s.work.stages.At(j.Stages[st.Level-1])
+	return below.Revised == below.Count && s.readErrata(stage)
 }
 
 // revisable is for how long after its end a job's results are looked through again.
@@ -113,7 +113,7 @@ func (s *reviser) outdated(stage task.StageID) bool {
 
 // Outdated finds such a stage, from one on.
 func (s *reviser) Outdated(from task.StageID) (task.StageID, bool) {
-	for id := max(from, 1); id < s.work.stages.Len(); id++ {
+	for id := range s.work.stages.From(max(from, 1)) {
 		if s.outdated(id) {
 			return id, true
 		}
@@ -138,10 +138,7 @@ func (s *reviser) Revising(job task.JobNumber) bool {
 // task whose result was not.
 func (s *reviser) NextUnrevised() (stage task.StageID, from uint64, ok bool) {
 	stage, ok = s.unrevised.Next(0)
-	if ok {
-		from = s.work.stages.At(stage).Revised
-	}
-	return stage, from, ok
+	return stage, s.work.stages.At(stage).Revised, ok
 }
 
 // LifeOver reports whether a host was found out in a life since the results of a stage were looked through last, and

@@ -104,7 +104,7 @@ func (s *Trust) filter(slot uint32) (judged bool) {
 	case !s.work.mayReopen(stage, i):
 		return false
 	case h.Referee != 0:
-		own := protocol.Ruling{Index: i, Outcome: protocol.Outcome{Exit: a.Exit, Output: a.Output}, Work: a.Work}
+		own := protocol.Ruling{Index: i, Outcome: a.outcome(), Work: a.Work}
 		s.rule(stage, Ruling{Ruling: own, Arch: h.Facts.Arch})
 		return true
 	case s.work.ruling(stage, i) != nil:
@@ -231,7 +231,7 @@ func (s *Trust) Stalled(stage task.StageID) *Stall {
 	}
 	stall := &Stall{
 		Project: s.registry.projects.At(s.work.jobOf(stage).Project).Name,
-		Native:  s.work.platformOf(stage).Native(),
+		Native:  s.work.native(stage),
 		Memory:  s.work.limitsOf(stage).Memory,
 	}
 	seen := 0

@@ -55,19 +55,21 @@ func (s *jobTable) limitsOf(stage task.StageID) task.Limits {
 	return s.specs[st.Job].LimitsOf(st.Level)
 }
 
-// platformOf returns what a stage's program runs on.
-func (s *jobTable) platformOf(stage task.StageID) task.Platform {
+// meterOf returns the meter of a stage's program.
+func (s *jobTable) meterOf(stage task.StageID) uint16 {
 	st := s.stages.At(stage)
-	return task.PlatformOf(s.specs[st.Job].MeterOf(st.Level))
+	return s.specs[st.Job].MeterOf(st.Level)
 }
+
+// native reports whether a stage runs a native program rather than WebAssembly.
+func (s *jobTable) native(stage task.StageID) bool { return task.PlatformOf(s.meterOf(stage)).Native() }
 
 // SpreadOf returns by how much the work counts of right results of a stage may differ.
 func (s *jobTable) SpreadOf(stage task.StageID) validation.Spread {
 	if s.compared(stage) {
 		return validation.AnyWork
 	}
-	st := s.stages.At(stage)
-	return validation.SpreadOf(s.specs[st.Job].MeterOf(st.Level))
+	return validation.SpreadOf(s.meterOf(stage))
 }
 
 // proved reports whether the results of a stage are checked by proofs.

@@ -111,7 +111,7 @@ func (s *reputation) live(host task.HostID, version task.VersionID) uint32 {
 	case place == 0:
 		return s.beginLife(Life{Host: host, Version: version})
 	case l.State == LifeOver: // through no fault of the host's
-		return s.beginLife(Life{Host: host, Version: version, Strikes: l.Strikes, Fails: l.Fails, Next: l.Next})
+		return s.beginLife(l.successor())
 	}
 	return place
 }

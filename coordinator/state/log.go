@@ -172,8 +172,8 @@ func (l *Log) fits() error {
 // wholeTree is that over all entries. Subtrees of one size are followed by leaves, which is as good as all leaves,
 // since whole bundles come before.
 func (l *Log) wholeTree() (t task.Tree) {
-	for b := range l.bundles.Len() {
-		t.AddSubtree(l.bundles.At(b).Root, protocol.BundleEntries)
+	for _, b := range l.bundles.From(0) {
+		t.AddSubtree(b.Root, protocol.BundleEntries)
 	}
 	l.Entries(0, l.entries.Len(), t.Add)
 	return t
@@ -188,7 +188,7 @@ func (c *checker) publicLog() {
 		return
 	}
 	tree := l.wholeTree()
-	size, root := c.s.Log.Tree()
+	size, root := l.Tree()
 	c.expect(size == l.entries.Len() && size == tree.Size() && root == tree.Root(), "the tree of the public log has %d entries and root %s, but its entries add up to %d and %s", size, root.Short(), tree.Size(), tree.Root().Short())
 	for b := range l.bundles.Len() {
 		c.expect(!l.bundles.At(b).Digest.IsZero(), "bundle %d of the public log has no digest", b)

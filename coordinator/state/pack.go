@@ -37,12 +37,8 @@ func unpackTask(u *unpacker, t *Task) {
 	t.Ripe, t.Disputed = ripe&1 != 0, ripe&2 != 0
 }
 
-// hasResult reports whether an attempt in this state has an exit, work and an output; in every other they are zero.
-func (s AttemptState) hasResult() bool {
-	return s >= AttemptReported && s <= AttemptWrong || s == AttemptVoid
-}
-
-func (a *Attempt) hasResult() bool { return a.State.hasResult() }
+// hasResult reports whether an attempt has an exit, work and an output. Otherwise they are zero.
+func (a *Attempt) hasResult() bool { return a.State.Counts() && a.State != AttemptOpen }
 
 func packAttempt(b []byte, a *Attempt) []byte {
 	b = append(b, byte(a.State))

@@ -11,9 +11,6 @@ import (
 // of one class, as far as hosts tell the truth about theirs; a lie costs them no more than a result that nobody
 // confirms. Pinned images are the exception (pinned.go).
 
-// Class is which machines a host is like.
-func (s *State) Class(id task.HostID) task.Class { return s.Host(id).Facts.Class() }
-
 // setFacts notes what a host says of itself now.
 func (s *Registry) setFacts(id task.HostID, f *protocol.HostFacts) {
 	h := s.hosts.Edit(id)
@@ -59,11 +56,11 @@ func (s *Work) mayCompute(stage task.StageID, i uint64, host task.HostID) bool {
 	if h.Referee == 0 && !spec.Regions.Admit(h.Facts.Region) {
 		return false // a referee is the publisher's own, wherever he has it
 	}
-	if !s.platformOf(stage).Native() {
+	if !s.native(stage) {
 		return true
 	}
 	class := h.Facts.Class()
-	return class.CanRun(spec.MeterOf(s.stages.At(stage).Level)) && s.Alike(stage, i, class)
+	return class.CanRun(s.meterOf(stage)) && s.Alike(stage, i, class)
 }
 
 // mayTake reports whether a task waits for a host, and can run on it.
@@ -136,12 +133,10 @@ func (s *auditor) Inland(stage task.StageID) bool {
 func (s *Trust) countInland(stage task.StageID, t *Task) {
 	var first task.Region
 	seen, known, abroad := false, false, false
-	for slot, a := range s.work.attempts.of(t) {
-		if s.inForce(slot, a) {
-			country := s.registry.hosts.At(a.Host).Facts.Region.Country()
-			abroad = abroad || seen && country != first
-			first, seen, known = country, true, known || country != ""
-		}
+	for _, a := range s.votesOf(t) {
+		country := s.registry.hosts.At(a.Host).Facts.Region.Country()
+		abroad = abroad || seen && country != first
+		first, seen, known = country, true, known || country != ""
 	}
 	if !known {
 		return

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -56,12 +57,7 @@ func (c *SetProfile) apply(s *State) Answer {
 	return Answer{}
 }
 
-func givenOr(given *string, old string) string {
-	if given == nil {
-		return old
-	}
-	return *given
-}
+func givenOr(given *string, old string) string { return *cmp.Or(given, &old) }
 
 // ChangeNews posts or removes a news item.
 type ChangeNews struct {

@@ -107,7 +107,7 @@ func (w *world) placed() {
 			classes := map[task.Class]bool{}
 			w.s.Attempts(stage, i, func(_ task.AttemptID, a *state.Attempt) {
 				if a.State.Counts() && a.Deadline-spec(1, 1).Limits.Deadline > w.s.Host(a.Host).Changed {
-					classes[w.s.Class(a.Host)] = true
+					classes[w.s.Host(a.Host).Facts.Class()] = true
 				}
 			})
 			if len(classes) > 1 {

@@ -398,6 +398,12 @@ func (a *Attempt) Credit() int64 {
 	return validation.Credit(a.Work)
 }
 
+func (a *Attempt) outcome() protocol.Outcome { return protocol.Outcome{Exit: a.Exit, Output: a.Output} }
+
+func (a *Attempt) vote() validation.Vote {
+	return validation.Vote{Exit: a.Exit, Output: a.Output, Work: a.Work}
+}
+
 // task returns the stage and the number of the attempt's task.
 func (a *Attempt) task() (task.StageID, uint64) { return a.Stage, uint64(a.Index) }
 

@@ -64,7 +64,7 @@ func (s *Trust) refereeResult(stage task.StageID, i uint64) (ruling uint32) {
 // refereed reports whether a stage has a referee that can be waited for: one with a kind of processor, or, where that
 // is "", any.
 func (s *Trust) refereed(stage task.StageID, processor string) bool {
-	if s.work.platformOf(stage).Native() {
+	if s.work.native(stage) {
 		return false
 	}
 	wait := refereeWait
@@ -148,15 +148,13 @@ func (s *Trust) Disputed(attempt task.AttemptID) (results []task.AttemptID) {
 	if a == nil || a.State != AttemptOpen || !s.registry.isReferee(a.Host) || s.work.compared(a.Stage) {
 		return nil
 	}
-	i, differ := uint64(a.Index), false
-	for slot, other := range s.work.attemptsAt(a.Stage, i) {
-		if s.inForce(slot, other) {
-			if s.registry.processor(other.Host) != s.registry.processor(a.Host) {
-				return nil // it may be the engine that errs, and then who is right must be known
-			}
-			results = append(results, attemptID(slot, other))
-			differ = differ || s.vote(slot) != s.VoteOf(results[0])
+	differ := false
+	for slot, other := range s.votesOf(s.work.taskAt(a.task())) {
+		if s.registry.processor(other.Host) != s.registry.processor(a.Host) {
+			return nil // it may be the engine that errs, and then who is right must be known
 		}
+		results = append(results, attemptID(slot, other))
+		differ = differ || s.vote(slot) != s.VoteOf(results[0])
 	}
 	if !differ {
 		return nil
@@ -218,8 +216,7 @@ func (s *Registry) processor(host task.HostID) string { return s.hosts.At(host).
 
 // errsOn reports whether a program is known to go wrong on a host's processor.
 func (s *Registry) errsOn(version task.VersionID, host task.HostID) bool {
-	erring := s.versions.At(version).Erring
-	return len(erring) > 0 && slices.Contains(erring, s.processor(host))
+	return slices.Contains(s.versions.At(version).Erring, s.processor(host))
 }
 
 // addErring records that a program gives wrong results on a kind of CPU, and reports whether that is new.

@@ -24,7 +24,7 @@ func Restore(r io.Reader) (*State, error) {
 	for _, t := range s.tables() {
 		in.tables[t.number] = t.stored
 	}
-	for in.section = 0; in.section != sectionEnd; {
+	for in.section != sectionEnd {
 		if err := in.next(); err != nil {
 			if errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF
@@ -285,7 +285,7 @@ func (s *taskTable) tasksFit(id task.StageID) error {
 			continue
 		}
 		t := tables.tasks.At(i)
-		if t.State == TaskGone {
+		if t.State == TaskGone || !s.attempts.Has(t.Accepted) {
 			return dangling("task", i)
 		}
 		tries := 0
@@ -297,9 +297,6 @@ func (s *taskTable) tasksFit(id task.StageID) error {
 			if a := s.attempts.At(slot); a.Stage != id || uint64(a.Index) != i || a.State == AttemptNone {
 				return dangling("task", i)
 			}
-		}
-		if !s.attempts.Has(t.Accepted) {
-			return dangling("task", i)
 		}
 	}
 	return nil

@@ -186,22 +186,22 @@ func (s *Trust) contradicts(slot uint32, r *Ruling) bool {
 	a := s.work.attempts.At(slot)
 	h := s.registry.hosts.At(a.Host)
 	switch {
-	case h.Referee != 0, a.Exit == task.ExitWorkLimit && s.work.platformOf(a.Stage).Native():
+	case h.Referee != 0, a.Exit == task.ExitWorkLimit && s.work.native(a.Stage):
 		return false
 	case r.Rejects:
-		return r.Outcome == protocol.Outcome{Exit: a.Exit, Output: a.Output}
+		return r.Outcome == a.outcome()
 	case !r.isResult() || s.confirms(slot, r):
 		return false
 	case s.work.compared(a.Stage) && a.Exit == r.Outcome.Exit, s.work.proved(a.Stage) && a.Exit == 0:
 		return false // only the job's own program can tell
 	}
-	return !s.work.platformOf(a.Stage).Native() || h.Facts.CPU == r.CPU && h.Changed <= a.Deadline-s.work.limitsOf(a.Stage).Deadline
+	return !s.work.native(a.Stage) || h.Facts.CPU == r.CPU && h.Changed <= a.Deadline-s.work.limitsOf(a.Stage).Deadline
 }
 
 // confirms reports whether a referee got the same result as an attempt.
 func (s *Trust) confirms(slot uint32, r *Ruling) bool {
 	a := s.work.attempts.At(slot)
-	return r.isResult() && validation.Vote{Exit: a.Exit, Output: a.Output, Work: a.Work}.Agrees(r.vote(), s.work.SpreadOf(a.Stage))
+	return r.isResult() && a.vote().Agrees(r.vote(), s.work.SpreadOf(a.Stage))
 }
 
 // defers reports whether a live task is not for votes to decide: a referee has confirmed a result, or is to be asked.
@@ -264,7 +264,7 @@ func (s *Trust) overturnsFinal(stage task.StageID, i uint64) bool {
 		return false
 	}
 	for _, a := range s.votesOf(s.work.taskAt(stage, i)) {
-		if e := j.Exams[i]; *e.Was != (protocol.Outcome{Exit: a.Exit, Output: a.Output}) || slices.Contains(s.work.uncorrected(j.Of), e.Index) {
+		if e := j.Exams[i]; *e.Was != a.outcome() || slices.Contains(s.work.uncorrected(j.Of), e.Index) {
 			return true
 		}
 	}

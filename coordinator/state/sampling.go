@@ -93,8 +93,7 @@ func (s *State) RefuseScope(key task.Key, scope protocol.Scope) *Refusal {
 	var publisher task.AccountID
 	found := true
 	if !scope.Job.IsZero() {
-		var h Holding
-		h, _ = s.Holding(scope.Job)
+		h, _ := s.Holding(scope.Job)
 		publisher, found = h.Account, s.Chains.exists(scope.Job)
 	} else if scope.Project != "" {
 		var project task.ProjectID
@@ -183,7 +182,7 @@ func (s *jobTable) PublisherWaits(job task.JobNumber, now task.Millis) bool {
 // Attended reports whether a referee is present that samples a stage. The cluster's referees run no native programs.
 func (s *Work) Attended(stage task.StageID, now task.Millis) bool {
 	until := s.registry.projects.At(s.jobOf(stage).Project).Attendance.Until
-	if !s.platformOf(stage).Native() {
+	if !s.native(stage) {
 		until = max(until, s.cluster.Attendance.Until)
 	}
 	return s.sampled(stage) && (now-s.cluster.Leapt < until || s.PublisherWaits(s.stages.At(stage).Job, now))

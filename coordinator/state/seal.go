@@ -336,9 +336,6 @@ func (s *taskTable) OutputGroupGone(group uint64) bool {
 // TrailOf is the digest of an attempt's trail (task.Trail.Encode); zero where the attempt brought none, or is not known
 // any more. It is as binding as the result that it came with.
 func (s *taskTable) TrailOf(id task.AttemptID) task.Digest {
-	slot, a := s.attempts.find(id)
-	if a == nil {
-		return task.Digest{}
-	}
+	slot, _ := s.attempts.find(id) // slot 0 has no trail
 	return s.trails.Of(slot)
 }

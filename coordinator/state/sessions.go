@@ -70,11 +70,8 @@ func (s *Sessions) Precheck(q Request, now task.Millis) (result Result, known bo
 
 // Last is the number of the last request of a session that was carried out, and when the session was opened; or zeros.
 func (s *Sessions) Last(key task.Key, id task.SessionID) (number uint64, opened task.Millis) {
-	i, ok := s.places[sessionKey{key, id}]
-	if !ok {
-		return 0, 0
-	}
-	return s.table.At(i).Last, s.table.At(i).Opened
+	r := s.table.At(s.places[sessionKey{key, id}]) // record 0 is empty
+	return r.Last, r.Opened
 }
 
 // once carries out a request once (R2): do runs only for a number above the session's last, and what it answers is kept
@@ -97,8 +94,7 @@ func (s *Sessions) once(q Request, do func() Answer) Result {
 		i = s.place()
 		s.places[key] = i
 	}
-	r := s.table.Edit(i)
-	*r = Session{
+	*s.table.Edit(i) = Session{
 		Key: q.Key, ID: q.Session, Opened: q.Opened, Touched: s.cluster.serviceTime(),
 		Last: q.Number, Sum: q.Sum, Answer: kept,
 	}

@@ -113,7 +113,7 @@ func (s *ballots) sharesTask(slot uint32) bool {
 // results that it has already returned are judged like any others.
 func (s *Work) dropSecondVotes(account task.AccountID) {
 	for host := range s.registry.HostsOf(account) {
-		for _, slot := range slices.Sorted(slices.Values(s.held[host])) {
+		for _, slot := range s.heldBy(host) {
 			if s.trust.machines.Of(slot) != 0 && s.trust.sharesTask(slot) {
 				s.excuse(slot)
 				s.attempts.Edit(slot).Deadline = s.cluster.Now

@@ -148,3 +148,9 @@ func (s *taskTable) closed(slot uint32) {
 	open[k] = open[len(open)-1]
 	s.held[a.Host] = open[:len(open)-1]
 }
+
+// heldBy returns the slots of a host's open attempts. They are sorted, because a restored replica indexes them in a
+// different order (R3).
+func (s *taskTable) heldBy(host task.HostID) []uint32 {
+	return slices.Sorted(slices.Values(s.held[host]))
+}

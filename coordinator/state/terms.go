@@ -38,10 +38,7 @@ func (s *Shares) agree(j *Job, spec *task.JobSpec, c *SubmitJob) Terms {
 		terms.Due = s.cluster.Now + c.Within
 	}
 	counted := protocol.Counted(spec)
-	where := task.Regions{}
-	if spec.Regions != nil {
-		where = *spec.Regions
-	}
+	where := cmp.Or(spec.Regions, &task.Regions{})
 	s.log.add(&protocol.AnnouncedAgreement{
 		Job: j.ID, Project: s.registry.projects.At(j.Project).Name, Class: terms.Class, Programs: s.work.programsOf(j), Policy: terms.Policy, Prices: terms.Prices,
 		Tasks: spec.Count(0), Memory: counted.Memory, Inputs: counted.Inputs, Reads: counted.Reads,
@@ -180,8 +177,8 @@ func (s *Shares) ShareOf(class charter.Class, account task.AccountID) uint16 {
 	seen := map[task.AccountID]bool{account: true}
 	for _, n := range s.work.active {
 		j := s.work.jobs.At(n)
-		if owner := j.Account; s.waitsIn[n] != 0 && !seen[owner] {
-			seen[owner] = true
+		if s.waitsIn[n] != 0 && !seen[j.Account] {
+			seen[j.Account] = true
 			others[s.ClassOf(j.Project)]++
 		}
 	}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"iter"
 	"math"
 
 	"github.com/sheafgrid/sheaf/task"
@@ -77,12 +78,8 @@ func (s *State) ProjectByName(name string) (task.ProjectID, bool) {
 	return id, ok
 }
 
-// Projects calls fn for each project, in the order of creation.
-func (s *State) Projects(fn func(task.ProjectID, *Project)) {
-	for i, p := range s.Registry.projects.From(1) {
-		fn(i, p)
-	}
-}
+// Projects yields the projects in the order of creation.
+func (s *State) Projects() iter.Seq2[task.ProjectID, *Project] { return s.Registry.projects.From(1) }
 
 // Published reports whether a project has a program with a meter.
 func (s *State) Published(project task.ProjectID, program task.Digest, meter uint16) bool {
@@ -96,12 +93,8 @@ func (s *State) ProgramVersion(id task.VersionID) (*Version, *App) {
 	return v, s.Registry.apps.At(v.App)
 }
 
-// Versions calls fn for each app version, in the order of publishing.
-func (s *State) Versions(fn func(*Version)) {
-	for _, v := range s.Registry.versions.From(1) {
-		fn(v)
-	}
-}
+// Versions yields the app versions in the order of publishing.
+func (s *State) Versions() iter.Seq2[task.VersionID, *Version] { return s.Registry.versions.From(1) }
 
 // JobByID finds a job.
 func (s *State) JobByID(id task.JobID) (task.JobNumber, bool) {

@@ -16,7 +16,9 @@ const maxProjectList = 1 << 20 // bytes of JSON; clients, including released one
 func (s *Reader) Projects(name string) ([]protocol.ProjectView, error) {
 	projects := []protocol.ProjectView{}
 	s.Node.View(func(v *state.State) {
-		v.Projects(func(id task.ProjectID, _ *state.Project) { projects = append(projects, Project(v, id)) })
+		for id := range v.Projects() {
+			projects = append(projects, Project(v, id))
+		}
 		markNative(v, projects)
 	})
 	projects = slices.DeleteFunc(projects, func(p protocol.ProjectView) bool { return name != "" && p.Name != name })

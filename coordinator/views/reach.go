@@ -35,14 +35,12 @@ func (s *Reader) Reach(reader task.Key, project string, needs *protocol.Needs) (
 
 // markNative notes which projects ask volunteers to allow native programs. projects lists all projects in order of ID.
 func markNative(v *state.State, projects []protocol.ProjectView) {
-	id := task.VersionID(0)
-	v.Versions(func(version *state.Version) {
-		id++
+	for id, version := range v.Versions() {
 		if task.PlatformOf(version.Meter).Native() {
 			_, app := v.ProgramVersion(id)
 			projects[app.Project-1].NativeMeter = version.Meter
 		}
-	})
+	}
 	for _, n := range v.ActiveJobs() {
 		j, spec := v.Job(n)
 		if meter := spec.MeterOf(v.Stage(v.CurrentStage(n)).Level); task.PlatformOf(meter).Native() {

@@ -138,7 +138,7 @@ func TestBehaviours(t *testing.T) {
 		{"another engine", small(2, ring(0.5, func(g *Group) { g.OtherEngine, g.Cheat = true, 0.1 })), func(w *World, r *Result) bool {
 			c, arm := w.server.(*cluster), 0
 			for id := 1; id < len(w.people); id++ {
-				if c.State.Class(task.HostID(id)).Arch == "processor-0" {
+				if c.State.Host(task.HostID(id)).Facts.Class().Arch == "processor-0" {
 					arm++
 				}
 			}

@@ -92,7 +92,7 @@ func (s *Server) mask(ctx context.Context, secret [16]byte, password state.Boinc
 	return masked, err
 }
 
-func (s *Server) seal(ctx context.Context, a state.Authenticator, email, password state.BoincHash) (login state.BoincLogin, err error) {
+func (s *Server) seal(ctx context.Context, a Authenticator, email, password state.BoincHash) (login state.BoincLogin, err error) {
 	login = state.BoincLogin{Email: email, Salt: random16()}
 	login.Sealed, err = s.mask(ctx, a, password, login.Salt)
 	return login, err
@@ -102,7 +102,7 @@ func (s *Server) seal(ctx context.Context, a state.Authenticator, email, passwor
 type owner struct {
 	state.BoincAccount // as it was then
 	key                task.Key
-	authenticator      state.Authenticator // zero if a page's pass was the proof
+	authenticator      Authenticator // zero if a page's pass was the proof
 }
 
 func (s *Server) ownerByKey(key task.Key) (o owner, ok bool) {
@@ -121,7 +121,7 @@ func (s *Server) ownerOf(accountKey string) (owner, error) {
 	if _, weak := parseWeakKey(accountKey); weak {
 		return owner{}, deny(errorNoAccount, "This is a weak account key, which can only attach computers. Use the full account key or the password.")
 	}
-	if a, ok := state.ParseAuthenticator(accountKey); ok {
+	if a, ok := ParseAuthenticator(accountKey); ok {
 		if o, ok := s.ownerByKey(protocol.PublicKey(a.AccountKey())); ok {
 			o.authenticator = a
 			return o, nil
@@ -213,7 +213,7 @@ func (s *Server) createAccount(r *http.Request, q signUp) (owner, error) {
 }
 
 func (s *Server) newAccount(r *http.Request, q signUp) (o owner, existed bool, err error) {
-	a := state.Authenticator(random16())
+	a := Authenticator(random16())
 	c := &state.CreateBoincAccount{Key: protocol.PublicKey(a.AccountKey()), Name: q.name, CrossProject: random16()}
 	c.Public = q.publicID(c.CrossProject)
 	var invited bool

@@ -126,7 +126,7 @@ func (s site) lookUp(email, password string) rpcAnswer {
 // record is what the state has of an account.
 func (s site) record(accountKey string) (b state.BoincAccount, allowed string) {
 	s.t.Helper()
-	a, _ := state.ParseAuthenticator(accountKey)
+	a, _ := gateway.ParseAuthenticator(accountKey)
 	s.Leader().Node.View(func(st *state.State) {
 		if found, ok := st.Boinc.ByKey(protocol.PublicKey(a.AccountKey())); ok {
 			b, allowed = *found, strings.Join(st.Boinc.Allowed(found), " ")
@@ -156,7 +156,11 @@ func TestAnAccountOutlivesItsLeader(t *testing.T) {
 		s.Start(leader)
 		var snapshot strings.Builder
 		s.Leader().Node.View(func(st *state.State) {
-			st.Boinc.Accounts(func(b *state.BoincAccount) { fmt.Fprintf(&snapshot, "%x", b.Login) })
+			for id := range st.Registry.AllAccounts(1) {
+				if b, ok := st.Boinc.ByID(id); ok {
+					fmt.Fprintf(&snapshot, "%x", b.Login)
+				}
+			}
 		})
 		if kept := snapshot.String(); strings.Contains(kept, key) || strings.Contains(kept, passwordHash("long enough", "ada@example.org")) {
 			s.t.Errorf("the state keeps a secret: %s", kept)

@@ -1,13 +1,14 @@
 package gateway_test
 
 import (
+	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+
 	"encoding/xml"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/lab/boinctest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -39,7 +40,7 @@ func TestNoticesSayWhatWaits(t *testing.T) {
 		want(1, "new project, project-2.")
 		s.submit("/home.php", http.StatusOK, "saved", "pass", s.submit("/home.php", http.StatusOK, key, "auth", key), "change", "projects", "shown", "3")
 		want(0, "")
-		a, _ := state.ParseAuthenticator(key)
+		a, _ := gateway.ParseAuthenticator(key)
 		s.operator.Do(protocol.PurposeBan, protocol.Ban{Key: protocol.PublicKey(a.AccountKey()), For: charter.Day, Reason: "<b>loud"})
 		want(1, "&lt;b&gt;loud")
 		if status, _ := s.fetch(feed+"0", nil); status != http.StatusNotFound {

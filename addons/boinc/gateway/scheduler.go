@@ -16,9 +16,9 @@ import (
 // contact is one scheduler request on its way.
 type contact struct {
 	*request
-	weak       bool                // the client has a weak account key
-	secret     state.Authenticator // only with a full key
-	token      hostToken           // only with a weak key
+	weak       bool          // the client has a weak account key
+	secret     Authenticator // only with a full key
+	token      hostToken     // only with a weak key
 	accountKey task.Key
 	account    task.AccountID
 	allow      []string // the projects that the account allows (V2)
@@ -105,7 +105,7 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 
 // authenticate derives the account's public key from the full or weak key in a request.
 func (s *Server) authenticate(ctx context.Context, c *contact) error {
-	if secret, ok := state.ParseAuthenticator(c.authenticator); ok {
+	if secret, ok := ParseAuthenticator(c.authenticator); ok {
 		digest := secret.Derive("memo", 0)
 		key, ok := s.accountKeys.Get(digest)
 		if !ok {

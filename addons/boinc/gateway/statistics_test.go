@@ -1,6 +1,8 @@
 package gateway_test
 
 import (
+	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+
 	"compress/gzip"
 	"crypto/md5"
 	"encoding/xml"
@@ -30,7 +32,7 @@ func (s site) join(key, team string) {
 // earn gives an account host n, which computes a job of one task.
 func (s site) earn(key string, n int) (id task.HostID) {
 	s.t.Helper()
-	a, _ := state.ParseAuthenticator(key)
+	a, _ := gateway.ParseAuthenticator(key)
 	account := s.NewParty(100 + n)
 	account.Key = a.AccountKey()
 	h := s.NewHostOf(account, n, func(*task.Task) (task.Exit, map[string]string) { return 0, nil })
@@ -106,7 +108,7 @@ func TestTheExportHasThoseWhoAgreed(t *testing.T) {
 		s.join(ada, "engines")
 
 		// The scheduler hears of an older id from another project. The next log-in makes it public.
-		a, _ := state.ParseAuthenticator(ada)
+		a, _ := gateway.ParseAuthenticator(ada)
 		older := state.BoincHash{1, 2, 3}
 		if _, err := s.Leader().Node.Propose(s.t.Context(), &state.ChangeBoincAccount{Key: protocol.PublicKey(a.AccountKey()), CrossProject: older}); err != nil {
 			s.t.Fatal(err)

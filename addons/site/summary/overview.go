@@ -19,7 +19,9 @@ func (s *Reader) Overview() protocol.OverviewView {
 		s.Node.View(func(v *state.State) {
 			o.Time = v.Cluster().Now
 			o.Jobs, o.Fleet, o.Tasks = views.JobCounts(v), fleet(v, now), taskCounts(v)
-			v.Projects(func(_ task.ProjectID, p *state.Project) { o.Credit -= p.Spent })
+			for _, p := range v.Projects() {
+				o.Credit -= p.Spent
+			}
 			o.Entries, _ = v.Log.Tree()
 			o.Energy = energy(v)
 			for _, n := range slices.Backward(v.Chains.Running()) {

@@ -50,7 +50,7 @@ func (m *Set[K]) Has(i K) bool {
 
 // Equal reports whether both have the same members.
 func (m *Set[K]) Equal(o *Set[K]) bool {
-	for i, ok := m.Next(0); ok; i, ok = m.Next(i + 1) {
+	for i := range m.From(0) {
 		if !o.Has(i) {
 			return false
 		}

@@ -1,4 +1,4 @@
-package state
+package gateway
 
 import (
 	"crypto/ed25519"
