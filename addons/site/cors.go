@@ -43,6 +43,7 @@ func (s *Site) admitTab(w http.ResponseWriter, r *http.Request) (answered bool) 
 	h.Set("Access-Control-Allow-Methods", "GET, POST, PUT")
 	h.Set("Access-Control-Allow-Headers", tabHeaders)
 	h.Set("Access-Control-Max-Age", "600")
+	h.Set("X-Content-Type-Options", "nosniff")
 	w.WriteHeader(http.StatusNoContent)
 	return true
 }
