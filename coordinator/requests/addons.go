@@ -37,15 +37,11 @@ func unsupported(what string) error {
 	return protocol.Refuse(protocol.CodeInvalid, "this coordinator was built without support for %s; ask its operator to run the complete sheaf program", what)
 }
 
-func (c *checker) decodeImage(manifest []byte) (Image, error) {
-	if c.Checks.Image == nil {
-		return nil, unsupported("container images")
-	}
-	return c.Checks.Image(manifest)
-}
-
 func (c *checker) imageMeter(manifest []byte) (uint16, error) {
-	m, err := c.decodeImage(manifest)
+	if c.Checks.Image == nil {
+		return 0, unsupported("container images")
+	}
+	m, err := c.Checks.Image(manifest)
 	if err != nil {
 		return 0, err
 	}

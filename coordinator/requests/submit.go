@@ -175,7 +175,10 @@ func (j *submission) checkImage() error {
 	if err != nil {
 		return err
 	}
-	if m, err := j.decodeImage(text); err != nil || !reflect.DeepEqual(m.Needs(), j.spec.Image) {
+	if j.Checks.Image == nil {
+		return unsupported("container images")
+	}
+	if m, err := j.Checks.Image(text); err != nil || !reflect.DeepEqual(m.Needs(), j.spec.Image) {
 		return protocol.Refuse(protocol.CodeInvalid, "image %s: the job's layers do not match the image manifest", j.spec.Program.Short())
 	}
 	return nil
