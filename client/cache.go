@@ -177,15 +177,12 @@ func (c *cache) lock(ctx context.Context, d task.Digest) (*cacheEntry, error) {
 		}
 		ready := e.ready
 		c.mu.Unlock()
-		var err error
 		select {
 		case <-ready:
+			c.mu.Lock()
 		case <-ctx.Done():
-			err = context.Cause(ctx)
-		}
-		c.mu.Lock()
-		if err != nil {
-			return nil, err
+			c.mu.Lock()
+			return nil, context.Cause(ctx)
 		}
 	}
 }

@@ -233,13 +233,11 @@ func (r *run) fail(h *held, why protocol.Failure, text string) error {
 			r.inTrouble(fmt.Errorf("several tasks in a row failed on this machine; last error: %s", text))
 		}
 	}
-	return r.finish(h, failed(h, why, text), EventFailed, fmt.Sprintf("%s: %s", why, text))
+	return r.finish(h, failed(&h.attempt, why, text), EventFailed, fmt.Sprintf("%s: %s", why, text))
 }
 
-func failed(h *held, why protocol.Failure, text string) *journal.Result {
-	return &journal.Result{Report: protocol.Report{
-		Attempt: h.attempt.ID, Task: h.attempt.Task.Sum(), Failure: why, Note: note(text),
-	}}
+func failed(a *protocol.Attempt, why protocol.Failure, text string) *journal.Result {
+	return &journal.Result{Report: protocol.Report{Attempt: a.ID, Task: a.Task.Sum(), Failure: why, Note: note(text)}}
 }
 
 func note(text string) string { return quantity.Clip(quantity.Printable(text), protocol.MaxNote) }

@@ -159,9 +159,6 @@ func (c Config) withDefaults() Config {
 	if c.Feel == nil {
 		c.Feel = func(time.Time, *plan.Conditions) plan.Senses { return plan.Senses{} }
 	}
-	if c.Returns == nil {
-		c.Returns = func() bool { return false }
-	}
 	if c.Slept == nil {
 		c.Slept = func() time.Duration { return 0 }
 	}

@@ -56,35 +56,34 @@ func (c *Cores) join(claim plan.Claim) *Part {
 	return p
 }
 
-// Weigh changes the weight against the other parts.
-func (p *Part) Weigh(weight int) {
-	c := p.cores
+// change settles the time up to now, calls apply under the lock, and wakes the agents that are affected.
+func (c *Cores) change(apply func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pass(time.Now())
-	p.claim.Weight = weight
+	apply()
 	c.call(nil)
+}
+
+// Weigh changes the weight against the other parts.
+func (p *Part) Weigh(weight int) {
+	p.cores.change(func() { p.claim.Weight = weight })
 }
 
 // Borrow sets a partner's shares, as percentages of other parts. It keeps the map.
 func (p *Part) Borrow(shares map[*Part]int) {
-	c := p.cores
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.pass(time.Now())
-	p.shares = shares
-	p.wake()
-	c.call(nil)
+	p.cores.change(func() {
+		p.shares = shares
+		p.wake()
+	})
 }
 
 // Leave gives the part back. Its agent's Run must have returned.
 func (p *Part) Leave() {
 	c := p.cores
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.pass(time.Now())
-	c.parts = slices.DeleteFunc(slices.Clone(c.parts), func(other *Part) bool { return other == p })
-	c.call(nil)
+	c.change(func() {
+		c.parts = slices.DeleteFunc(c.parts, func(other *Part) bool { return other == p })
+	})
 }
 
 // Owed is the computing time that it got less than its due.

@@ -235,7 +235,7 @@ func (s *states) remove(id task.AttemptID) {
 
 func (r *run) settleStates(ctx context.Context, x *protocol.ExchangeReply) {
 	for _, id := range x.Drop {
-		if r.find(id) == nil {
+		if r.index[id] == nil {
 			r.states.drop(id)
 		}
 	}
@@ -394,9 +394,7 @@ func (r *run) keepState(body io.Reader, state task.Digest) (path string, work ui
 		err = errors.New("the downloaded checkpoint does not match its digest")
 	}
 	if err == nil {
-		if _, err = f.Seek(0, io.SeekStart); err == nil {
-			work, err = binary.ReadUvarint(bufio.NewReader(f)) // it begins with that
-		}
+		work, err = binary.ReadUvarint(bufio.NewReader(io.NewSectionReader(f, 0, sum.Size))) // it begins with that
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		return "", 0, errors.Join(err, os.Remove(f.Name()))

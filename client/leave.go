@@ -18,7 +18,7 @@ const leaveWithin = 3 * time.Second // how long the end may take: somebody waits
 // leave delivers results and lets others have the other tasks, because this machine stops computing. It keeps those
 // with a saved state, in case it starts again soon: they cost the most to compute again.
 func (r *run) leave() error {
-	if r.cfg.Returns() || r.cfg.Referee != "" || !r.link.Enrolled || r.contact.Trouble != "" || len(r.queue) == 0 && r.link.Request == nil {
+	if r.cfg.Returns != nil && r.cfg.Returns() || r.cfg.Referee != "" || !r.link.Enrolled || r.contact.Trouble != "" || len(r.queue) == 0 && r.link.Request == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), leaveWithin)
@@ -61,7 +61,7 @@ func (r *run) leave() error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.status.Tasks = slices.DeleteFunc(r.status.Tasks, func(t TaskStatus) bool { return r.find(t.Attempt) == nil })
+	r.status.Tasks = slices.DeleteFunc(r.status.Tasks, func(t TaskStatus) bool { return r.index[t.Attempt] == nil })
 	return nil
 }
 
@@ -75,13 +75,13 @@ const farewellLasts task.Millis = 10 * 60_000
 // prepareFarewell signs an exchange that does what leave does, for a machine that will have no time for that. It
 // delivers small results, and holds only the tasks that have a saved state. It is the only request of a session of its
 // own, since the journal will never hear of it (R2).
-func (r *run) prepareFarewell(rules plan.Rules) error {
+func (r *run) prepareFarewell(rules plan.Rules) {
 	if r.cfg.Farewell == nil || !r.link.Enrolled {
-		return nil
+		return
 	}
 	now, known := r.remote.Now()
 	if !known {
-		return nil // the last one stays
+		return // the last one stays
 	}
 	x, room := protocol.Exchange{Aside: true, Closing: true, Facts: r.facts(rules)}, farewellReports
 	for _, h := range r.queue {
@@ -95,11 +95,10 @@ func (r *run) prepareFarewell(rules plan.Rules) error {
 	}
 	payload := wire.Marshal(x)
 	if bytes.Equal(payload, r.farewell.Payload) && now-r.farewell.Opened < farewellLasts {
-		return nil
+		return
 	}
 	r.farewell = r.signFarewell(payload, now)
 	r.cfg.Farewell(r.farewell.Encode())
-	return nil
 }
 
 func (r *run) signFarewell(payload []byte, now task.Millis) protocol.Envelope {

@@ -293,14 +293,14 @@ func (r *run) exchanged(ctx context.Context, q *journal.Request, x *protocol.Exc
 	now := time.Now()
 	var reported []*held
 	for _, id := range q.Reports {
-		h := r.find(id)
+		h := r.index[id]
 		if h == nil || h.result == nil {
 			return fmt.Errorf("attempt %d was reported, but the client has no result for it; please report this bug", id)
 		}
 		reported = append(reported, h)
 	}
 	if err := r.trail.add(reported, x.Acks); err != nil {
-		return err
+		return fmt.Errorf("trail: %w", err)
 	}
 	accepted := r.accept(now, x.Attempts, int(q.Want))
 	a := journal.Answer{Acknowledged: q.Reports}
@@ -335,7 +335,7 @@ func (r *run) exchanged(ctx context.Context, q *journal.Request, x *protocol.Exc
 		r.tell(EventAccepted, h, "")
 	}
 	for _, id := range x.Cancel {
-		if h := r.find(id); h != nil && !slices.Contains(accepted, h) {
+		if h := r.index[id]; h != nil && !slices.Contains(accepted, h) {
 			h.cancelled = true
 		}
 	}
@@ -363,7 +363,7 @@ func (r *run) accept(now time.Time, attempts []protocol.Attempt, want int) []*he
 	var accepted []*held
 	seen := map[task.AttemptID]bool{0: true}
 	for _, a := range attempts {
-		if seen[a.ID] || r.find(a.ID) != nil || len(accepted) == want || len(r.queue)+len(accepted) >= protocol.MaxHeld {
+		if seen[a.ID] || r.index[a.ID] != nil || len(accepted) == want || len(r.queue)+len(accepted) >= protocol.MaxHeld {
 			continue
 		}
 		seen[a.ID] = true
@@ -432,7 +432,7 @@ func (r *run) isolate(q *journal.Request) error {
 		return nil
 	}
 	r.link.single = 0
-	h := r.find(q.Reports[0])
+	h := r.index[q.Reports[0]]
 	if h.result.Report.Failure != protocol.FailureNone {
 		return nil // it has no result that could be left out
 	}

@@ -335,7 +335,7 @@ func (r *run) uploaded(ctx context.Context, h *held, err error) error {
 }
 
 func (r *run) withdraw(h *held, text string) error {
-	result := failed(h, protocol.FailureAbandoned, text)
+	result := failed(&h.attempt, protocol.FailureAbandoned, text)
 	if err := r.journal.Replace(*result); err != nil {
 		return err
 	}

@@ -16,5 +16,5 @@ func ReportOutcome(a *protocol.Attempt, o *sandbox.Outcome, inline [][]byte) pro
 
 // ReportError is the report of an attempt that ended with an error of Vet's or of the sandbox's.
 func ReportError(a *protocol.Attempt, err error) protocol.Report {
-	return protocol.Report{Attempt: a.ID, Task: a.Task.Sum(), Failure: failureOf(err), Note: note(err.Error())}
+	return failed(a, failureOf(err), err.Error()).Report
 }

@@ -136,9 +136,7 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 		r.allPaused()
 	}
 	r.publish(rules, revision, &d)
-	if err := r.prepareFarewell(rules); err != nil {
-		return false, err
-	}
+	r.prepareFarewell(rules)
 	r.wake = d.Wake
 	return d.Done, nil
 }
@@ -236,8 +234,6 @@ func (r *run) work(fn func() func() error) {
 	r.workers.Go(func() { r.events <- fn() })
 }
 
-func (r *run) find(id task.AttemptID) *held { return r.index[id] }
-
 func (r *run) add(h *held) {
 	at, _ := slices.BinarySearchFunc(r.queue, h.attempt.ID, func(k *held, id task.AttemptID) int { return cmp.Compare(k.attempt.ID, id) })
 	r.queue = slices.Insert(r.queue, at, h)
@@ -259,7 +255,7 @@ func (r *run) act(ctx context.Context, rules plan.Rules, action plan.Action) err
 	if action.Kind == plan.Exchange {
 		return r.call(ctx, rules, action.Want, action.Rest)
 	}
-	h := r.find(action.Attempt)
+	h := r.index[action.Attempt]
 	if h == nil || h.stopping {
 		return fmt.Errorf("the planner asked to %s attempt %d, which is not queued or is being stopped; please report this bug", action.Kind, action.Attempt)
 	}

@@ -314,20 +314,19 @@ func openTrail(path string, pending []task.AttemptID) (*trail, error) {
 	if path == "" {
 		return nil, nil
 	}
-	if info, err := os.Stat(path); err == nil && !info.IsDir() && !info.Mode().IsRegular() {
-		f, err := os.OpenFile(path, os.O_WRONLY, 0)
-		if err != nil {
-			return nil, fmt.Errorf("trail: %w", err)
-		}
-		return &trail{f: f, passes: true}, nil
+	t, flags := &trail{written: map[task.AttemptID]bool{}}, os.O_RDWR|os.O_CREATE
+	info, err := os.Stat(path)
+	if err == nil && !info.IsDir() && !info.Mode().IsRegular() {
+		t.passes, flags = true, os.O_WRONLY
 	}
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
+	if t.f, err = os.OpenFile(path, flags, 0o600); err != nil {
 		return nil, fmt.Errorf("trail: %w", err)
 	}
-	t := &trail{f: f, written: map[task.AttemptID]bool{}}
+	if t.passes {
+		return t, nil
+	}
 	if err := t.readBack(pending); err != nil {
-		return nil, errors.Join(fmt.Errorf("trail %s: %w", path, err), f.Close())
+		return nil, errors.Join(fmt.Errorf("trail %s: %w", path, err), t.f.Close())
 	}
 	return t, nil
 }
@@ -380,17 +379,13 @@ func (t *trail) add(held []*held, acks []protocol.Ack) error {
 			l.Failure = r.Failure.String()
 		}
 		if err := lines.Encode(l); err != nil {
-			return fmt.Errorf("trail: %w", err)
+			return err
 		}
 	}
-	_, err := t.f.Write(b.Bytes())
-	if err == nil && !t.passes {
-		err = t.f.Sync()
+	if _, err := t.f.Write(b.Bytes()); err != nil || t.passes {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("trail: %w", err)
-	}
-	return nil
+	return t.f.Sync()
 }
 
 func (t *trail) Close() error {

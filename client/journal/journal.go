@@ -149,7 +149,7 @@ func (j *Journal) Sent(r Request) error {
 			return fmt.Errorf("%w: request %d after %d", ErrOrder, r.Number, s.Last)
 		}
 		for _, id := range r.Reports {
-			if tx.Bucket(bucketResults).Get(attemptKey(id)) == nil {
+			if resultEntry(id).raw(tx) == nil {
 				return fmt.Errorf("request %d reports attempt %d: %w", r.Number, id, ErrUnknown)
 			}
 		}
@@ -199,13 +199,12 @@ func (j *Journal) Answered(number uint64, a Answer) error {
 				return err
 			}
 		}
-		attempts := tx.Bucket(bucketAttempts)
 		for _, h := range a.Accepted {
-			k := attemptKey(h.Attempt.ID)
-			if attempts.Get(k) != nil {
+			e := heldEntry(h.Attempt.ID)
+			if e.raw(tx) != nil {
 				continue
 			}
-			if err := put(attempts, k, frameHeld, heldBytes{h.Attempt, h.Deadline.UnixMilli()}); err != nil {
+			if err := e.put(tx, heldBytes{h.Attempt, h.Deadline.UnixMilli()}); err != nil {
 				return err
 			}
 		}
@@ -219,18 +218,17 @@ func (j *Journal) Redate(deadlines map[task.AttemptID]time.Time) error {
 		return nil
 	}
 	return j.update(func(tx *transaction) error {
-		b := tx.Bucket(bucketAttempts)
 		for id, deadline := range deadlines {
-			k := attemptKey(id)
-			v := b.Get(k)
+			e := heldEntry(id)
+			v := e.raw(tx)
 			if v == nil {
 				continue
 			}
-			h, err := decodeHeld(k, v)
+			h, err := decodeHeld(e.key, v)
 			if err != nil {
 				return err
 			}
-			if err := put(b, k, frameHeld, heldBytes{h.Attempt, deadline.UnixMilli()}); err != nil {
+			if err := e.put(tx, heldBytes{h.Attempt, deadline.UnixMilli()}); err != nil {
 				return err
 			}
 		}
@@ -239,16 +237,13 @@ func (j *Journal) Redate(deadlines map[task.AttemptID]time.Time) error {
 }
 
 func remove(tx *transaction, id task.AttemptID) error {
-	if err := tx.Bucket(bucketAttempts).Delete(attemptKey(id)); err != nil {
-		return err
-	}
-	return resultEntry(id).delete(tx)
+	return errors.Join(heldEntry(id).delete(tx), resultEntry(id).delete(tx))
 }
 
 // Finish records how an attempt ended. It refuses one that is not held (ErrUnknown) or has ended before (ErrFinished).
 func (j *Journal) Finish(r Result) error {
 	return j.update(func(tx *transaction) error {
-		if tx.Bucket(bucketResults).Get(attemptKey(r.Report.Attempt)) != nil {
+		if resultEntry(r.Report.Attempt).raw(tx) != nil {
 			return fmt.Errorf("attempt %d: %w", r.Report.Attempt, ErrFinished)
 		}
 		return record(tx, r)
@@ -266,7 +261,7 @@ func (j *Journal) Replace(r Result) error {
 }
 
 func record(tx *transaction, r Result) error {
-	if tx.Bucket(bucketAttempts).Get(attemptKey(r.Report.Attempt)) == nil {
+	if heldEntry(r.Report.Attempt).raw(tx) == nil {
 		return fmt.Errorf("attempt %d: %w", r.Report.Attempt, ErrUnknown)
 	}
 	return resultEntry(r.Report.Attempt).put(tx, r)
@@ -300,11 +295,10 @@ func (j *Journal) Forget(id task.AttemptID) error {
 
 func notOnItsWay(tx *transaction, id task.AttemptID) error {
 	var r Request
-	found, err := requestEntry.get(tx, &r)
-	if err != nil {
+	if _, err := requestEntry.get(tx, &r); err != nil {
 		return err
 	}
-	if found && slices.Contains(r.Reports, id) {
+	if slices.Contains(r.Reports, id) {
 		return fmt.Errorf("attempt %d is being reported by pending request %d: %w", id, r.Number, ErrOrder)
 	}
 	return nil

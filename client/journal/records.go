@@ -190,22 +190,27 @@ func resultEntry(id task.AttemptID) entry {
 	return entry{bucketResults, attemptKey(id), frameResult, fmt.Sprintf("result of attempt %d", id)}
 }
 
+func heldEntry(id task.AttemptID) entry {
+	return entry{bucket: bucketAttempts, key: attemptKey(id), kind: frameHeld}
+}
+
 func attemptKey(id task.AttemptID) []byte { return binary.BigEndian.AppendUint64(nil, uint64(id)) }
 
-func (e entry) put(tx *transaction, v any) error { return put(tx.Bucket(e.bucket), e.key, e.kind, v) }
+func (e entry) put(tx *transaction, v any) error {
+	return tx.Bucket(e.bucket).Put(e.key, wire.Seal(e.kind, wire.Marshal(v)))
+}
+
+// raw returns the entry's frame, or nil if it has none.
+func (e entry) raw(tx *transaction) []byte { return tx.Bucket(e.bucket).Get(e.key) }
 
 func (e entry) delete(tx *transaction) error { return tx.Bucket(e.bucket).Delete(e.key) }
 
 func (e entry) get(tx *transaction, into any) (found bool, err error) {
-	v := tx.Bucket(e.bucket).Get(e.key)
+	v := e.raw(tx)
 	if v == nil {
 		return false, nil
 	}
 	return true, decode(v, e.kind, into, e.name)
-}
-
-func put(b *bucket, key []byte, kind uint16, v any) error {
-	return b.Put(key, wire.Seal(kind, wire.Marshal(v)))
 }
 
 func decode(v []byte, kind uint16, into any, what string) error {
