@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/containers/greeter"
 	"github.com/sheafgrid/sheaf/internal/sandbox/native"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -160,7 +161,7 @@ func TestPlanChoosesHowResultsAreChecked(t *testing.T) {
 		if c.check != "" {
 			text += "check: " + c.check + "\n"
 		}
-		p := mustPlan(t, jobFolder(t, map[string]string{"job.yaml": text, "a.wasm": string(program), "native": string(native.Hello(task.MeterLinuxAMD64))}))
+		p := mustPlan(t, jobFolder(t, map[string]string{"job.yaml": text, "a.wasm": string(program), "native": string(greeter.Hello(task.MeterLinuxAMD64))}))
 		if p.Spec.Check != c.want {
 			t.Errorf("%s, %s tasks, check %q: got %+v, want %+v", c.program, c.tasks, c.check, p.Spec.Check, c.want)
 		}
@@ -169,7 +170,7 @@ func TestPlanChoosesHowResultsAreChecked(t *testing.T) {
 
 // An executable is shipped as it is, and its meter says what runs it.
 func TestPlanNative(t *testing.T) {
-	hello := native.Hello(task.MeterLinuxARM64)
+	hello := greeter.Hello(task.MeterLinuxARM64)
 	dir := jobFolder(t, map[string]string{
 		"job.yaml": "project: p\nprogram: hello\nsplit: {range: {to: 10, step: 1}}\nreduce: {program: b.wasm}\n",
 		"hello":    string(hello), "b.wasm": string(program),

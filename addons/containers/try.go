@@ -11,10 +11,10 @@ import (
 	"path/filepath"
 	"runtime"
 
+	"github.com/sheafgrid/sheaf/addons/containers/greeter"
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
-	"github.com/sheafgrid/sheaf/internal/sandbox/native"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -26,16 +26,16 @@ func TryNative(ctx context.Context, r sandbox.Runner) error {
 	if meter == 0 {
 		return errNoPlatform
 	}
-	return tryHello(ctx, r, sandbox.Request{Module: native.Hello(meter), Meter: meter})
+	return tryHello(ctx, r, sandbox.Request{Module: greeter.Hello(meter), Meter: meter})
 }
 
 // TryImage unpacks a minimal image under a directory, and runs it. Its error wraps sandbox.ErrNoNative if this machine cannot
 // run images of that version from there.
 func TryImage(ctx context.Context, r sandbox.Runner, folder string, version int) error {
-	if sandbox.NativeMeter() == 0 {
+	program := greeter.Hello(sandbox.NativeMeter())
+	if program == nil {
 		return errNoPlatform
 	}
-	program := native.Hello(sandbox.NativeMeter())
 	var layer bytes.Buffer
 	w := tar.NewWriter(&layer)
 	err := w.WriteHeader(&tar.Header{Name: "hello", Mode: 0o755, Size: int64(len(program))})
@@ -56,7 +56,7 @@ func TryImage(ctx context.Context, r sandbox.Runner, folder string, version int)
 func tryHello(ctx context.Context, r sandbox.Runner, q sandbox.Request) error {
 	q.Limits = task.Limits{Work: 1e9, Memory: 64 << 20, Output: 1 << 10, Wall: 60_000}
 	o, err := r.Run(ctx, q, nil)
-	if err == nil && (o.Exit != 0 || len(o.Contents) != 1 || string(o.Contents[0]) != native.HelloLine) {
+	if err == nil && (o.Exit != 0 || len(o.Contents) != 1 || string(o.Contents[0]) != greeter.HelloLine) {
 		err = fmt.Errorf("%w: the test program gave an unexpected result: %s, with the outputs %.200q", sandbox.ErrNoNative, o.Exit, o.Contents)
 	}
 	return err

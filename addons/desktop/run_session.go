@@ -18,6 +18,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -94,7 +95,7 @@ func (s *session) open(a *app) (cluster task.ClusterID, stopped bool, err error)
 // equip connects the client to the sandbox, the sensors and the screen. command starts a task's process.
 func (s *session) equip(ctx context.Context, command []string) error {
 	cfg := &s.owner.Config
-	group, err := sandbox.OwnGroup()
+	group, err := child.OwnGroup()
 	if err != nil {
 		cfg.Logger.Warn("cannot use the cgroup assigned to this client; it will monitor its tasks itself", "error", err)
 	}

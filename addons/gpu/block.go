@@ -126,9 +126,6 @@ func (r Range) takes(p matrix.Product) bool {
 	return r.From > 0 && m*n*k > 0 && 3*m*n*k >= float64(r.From)*(m*n+m*k+n*k)
 }
 
-// OfferSize is the bytes of an encoded Offer.
-const OfferSize = offload.MaxAnswer
-
 // Append encodes the offer.
 func (o Offer) Append(to []byte) []byte {
 	for _, r := range o {
@@ -140,7 +137,7 @@ func (o Offer) Append(to []byte) []byte {
 
 // DecodeOffer refuses an offer of blocks that do not fit the memory.
 func DecodeOffer(encoded []byte) (o Offer, err error) {
-	if len(encoded) != OfferSize {
+	if len(encoded) != offload.MaxAnswer {
 		return o, fmt.Errorf("invalid GPU offer of %d bytes", len(encoded))
 	}
 	for i, t := range matrix.Types {

@@ -50,7 +50,7 @@ type parentLink offload.Ask
 
 // Offer returns which products the card accepts now.
 func (ask parentLink) Offer() Offer {
-	answer := make([]byte, OfferSize)
+	answer := make([]byte, offload.MaxAnswer)
 	ask(offload.AskOffer, nil, answer)
 	offer, _ := DecodeOffer(answer) // an invalid offer accepts nothing
 	return offer

@@ -23,12 +23,12 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/sheafgrid/sheaf/addons/containers/greeter"
 	"github.com/sheafgrid/sheaf/addons/desktop"
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
-	"github.com/sheafgrid/sheaf/internal/sandbox/native"
 	"github.com/sheafgrid/sheaf/lab/certtest"
 	"github.com/sheafgrid/sheaf/lab/freeport"
 	"github.com/sheafgrid/sheaf/lab/gputest"
@@ -134,9 +134,9 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 					return err
 				}
 			}
-			hello := native.Hello(task.MeterLinuxAMD64)
+			hello := greeter.Hello(task.MeterLinuxAMD64)
 			if runtime.GOARCH == "arm64" {
-				hello = native.Hello(task.MeterLinuxARM64)
+				hello = greeter.Hello(task.MeterLinuxARM64)
 			}
 			if err := system.WriteProgram(filepath.Join(e.WorkDir, "hello"), hello); err != nil {
 				return err

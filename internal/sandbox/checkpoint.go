@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -85,9 +86,7 @@ type keeper struct {
 
 func newKeeper(q *Request) *keeper {
 	k := &keeper{Checkpoint: *q.Checkpoint, identity: q.identity()}
-	if k.Every == 0 {
-		k.Every = time.Minute
-	}
+	k.Every = cmp.Or(k.Every, time.Minute)
 	if k.Tell == nil {
 		k.Tell = func(string) {}
 	}

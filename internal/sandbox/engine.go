@@ -103,3 +103,11 @@ type machine interface {
 func lacks(export string) error {
 	return fmt.Errorf("%w: the rewritten module lacks the export %s", ErrEngine, export)
 }
+
+// engineFault wraps err in ErrEngine. It returns nil for nil.
+func engineFault(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrEngine, err)
+}

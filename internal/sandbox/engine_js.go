@@ -81,7 +81,7 @@ var loadInterpreted func(context.Context, *program) (machine, error) // there is
 func loadCompiled(ctx context.Context, p *program) (machine, error) {
 	info, err := wasm.Inspect(p.module)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrEngine, err)
+		return nil, engineFault(err)
 	}
 	g := &guest{program: p, functions: wasi.Functions(), types: map[string]wasm.ValueType{}, most: uint32(p.limits.Memory / task.WasmPage)}
 	if info.Memory.HasMax {

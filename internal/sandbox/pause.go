@@ -29,7 +29,7 @@ type shape struct {
 func shapeOf(module []byte) (shape, error) {
 	info, err := wasm.Inspect(module)
 	if err != nil {
-		return shape{}, fmt.Errorf("%w: %w", ErrEngine, err)
+		return shape{}, engineFault(err)
 	}
 	s := shape{steps: info.Steps, again: !info.Steps && info.Checkpoints(), anew: anewWork(&info)}
 	if !s.steps {

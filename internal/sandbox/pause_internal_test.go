@@ -100,7 +100,7 @@ func TestNoMoreThanOneIntervalIsLost(t *testing.T) {
 	const input, memory, steps, every = "60 8 1", 1 << 20, 60, 7
 	whole := inProcess(t, input, memory, nil, io.Discard)
 	want, err := whole.run(t.Context(), EngineCompiler)
-	if err != nil || want.exit != 0 {
+	if err != nil || want.Exit != 0 {
 		t.Fatal(want, err)
 	}
 	seed := rand.Uint64()
@@ -271,7 +271,7 @@ func (j *journey) Write(frame []byte) (int, error) {
 // is run to the next one, which is what an honest one says that it is.
 func TestEachStateOfATrailLeadsToTheNext(t *testing.T) {
 	const input, memory = "300 16 50", 4 << 20
-	walk := func(resume []byte) (ending, *journey) {
+	walk := func(resume []byte) (Outcome, *journey) {
 		j := &journey{t: t, states: map[task.Digest][]byte{}}
 		p := inProcess(t, input, memory, resume, io.Discard)
 		p.passed = &sender{replies: &replies{w: j}, kind: framePassed}
@@ -282,22 +282,22 @@ func TestEachStateOfATrailLeadsToTheNext(t *testing.T) {
 		return got, j
 	}
 	want, whole := walk(nil)
-	if len(want.trail.States) < 3 {
-		t.Fatalf("%d states", len(want.trail.States))
+	if len(want.Trail.States) < 3 {
+		t.Fatalf("%d states", len(want.Trail.States))
 	}
-	for i, state := range want.trail.States[:len(want.trail.States)-1] {
+	for i, state := range want.Trail.States[:len(want.Trail.States)-1] {
 		var packed stored
 		s := newSaver(&replies{w: &packed}, 0)
-		plain := append(binary.AppendUvarint(nil, want.trail.Every), 0) // a trail of no states yet
+		plain := append(binary.AppendUvarint(nil, want.Trail.Every), 0) // a trail of no states yet
 		for plain = append(plain, whole.states[state]...); len(plain) > 0; plain = plain[min(len(plain), dump.BlockSize):] {
 			if _, err := s.Write(plain[:min(len(plain), dump.BlockSize)]); err != nil {
 				t.Fatal(err)
 			}
 		}
 		end, next := walk(packed.blocks)
-		if next.order[0] != want.trail.States[i+1] || end.work != want.work || end.exit != want.exit {
+		if next.order[0] != want.Trail.States[i+1] || end.Work != want.Work || end.Exit != want.Exit {
 			t.Errorf("state %d of %d leads to %s and an end after %d, want %s and %d",
-				i, len(want.trail.States), next.order[0], end.work, want.trail.States[i+1], want.work)
+				i, len(want.Trail.States), next.order[0], end.Work, want.Trail.States[i+1], want.Work)
 		}
 	}
 }

@@ -43,42 +43,34 @@ type program struct {
 	states  *dump.Writer // that hashes and saves them; nil until one is needed
 }
 
-// ending is how a program ended.
-type ending struct {
-	exit   task.Exit
-	work   uint64
-	memory uint64 // bytes
-	trail  task.Trail
-}
-
 // run runs a program, from its beginning or a state. Errors wrap ErrBadProgram, ErrEngine or ErrCheckpoint.
-func (p *program) run(ctx context.Context, e Engine) (ending, error) {
+func (p *program) run(ctx context.Context, e Engine) (Outcome, error) {
 	load := engines[e]
 	if load == nil {
-		return ending{}, fmt.Errorf("%w: this build does not include %s", ErrEngine, e)
+		return Outcome{}, fmt.Errorf("%w: this build does not include %s", ErrEngine, e)
 	}
 	m, err := load(ctx, p)
 	if err != nil {
-		return ending{}, err
+		return Outcome{}, err
 	}
 	defer m.close()
 	memory, ok := m.Read(p.image.At, uint32(len(p.image.Bytes)))
 	if !ok {
-		return ending{}, fmt.Errorf("%w: the program's data lies outside of its memory", ErrEngine)
+		return Outcome{}, fmt.Errorf("%w: the program's data lies outside of its memory", ErrEngine)
 	}
 	p.place(memory, p.image.Bytes, false)
 	return p.runOn(ctx, m)
 }
 
 // runOn is run on a machine that has just been laid out.
-func (p *program) runOn(ctx context.Context, m machine) (ending, error) {
+func (p *program) runOn(ctx context.Context, m machine) (Outcome, error) {
 	p.machine = m
 	if err := m.setGlobal(wasm.LimitExport, p.limits.Work); err != nil {
-		return ending{}, err
+		return Outcome{}, err
 	}
 	if len(p.resume) > 0 {
 		if err := p.restore(); err != nil {
-			return ending{}, err
+			return Outcome{}, err
 		}
 	}
 	p.saver.rest(0)
@@ -90,7 +82,7 @@ func (p *program) runOn(ctx context.Context, m machine) (ending, error) {
 	exit, failure := perform(ctx)
 	work, err := m.global(wasm.CountExport)
 	if err != nil {
-		return ending{}, err
+		return Outcome{}, err
 	}
 	p.work.Store(work)
 	if work > p.limits.Work { // however the engine says that it ended
@@ -99,7 +91,7 @@ func (p *program) runOn(ctx context.Context, m machine) (ending, error) {
 	memory := uint64(m.pages()) * task.WasmPage
 	left, err := m.global(wasm.StackExport)
 	if err != nil {
-		return ending{}, err
+		return Outcome{}, err
 	}
 	switch {
 	case exit == task.ExitWorkLimit:
@@ -108,7 +100,7 @@ func (p *program) runOn(ctx context.Context, m machine) (ending, error) {
 	case exit == task.ExitStackOverflow:
 		failure = fmt.Errorf("%w: the engine's stack overflowed before the program reached its own stack limit", ErrEngine)
 	}
-	return ending{exit, work, memory, p.trail.trail()}, failure
+	return Outcome{Exit: exit, Work: work, Memory: memory, Trail: p.trail.trail()}, failure
 }
 
 // whole runs a program that has a main function, and runs it again as often as it says that its checkpoint is complete.

@@ -98,9 +98,12 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 
 // receiveContents reads the outputs' bytes, hands them on or keeps them, and computes their digests.
 func receiveContents(replies io.Reader, buffer *[]byte, o *Outcome, output func(string, int64) (io.Writer, error)) error {
+	if output == nil {
+		output = o.keepContent
+	}
 	for i := range o.Outputs {
 		f := &o.Outputs[i]
-		w, err := o.writer(i, output)
+		w, err := output(f.Name, f.Size)
 		if err != nil {
 			return fmt.Errorf("output %q: %w", f.Name, err)
 		}
@@ -124,14 +127,10 @@ func receiveContents(replies io.Reader, buffer *[]byte, o *Outcome, output func(
 	return nil
 }
 
-// writer is where the bytes of output i go.
-func (o *Outcome) writer(i int, output func(string, int64) (io.Writer, error)) (io.Writer, error) {
-	f := o.Outputs[i]
-	if output != nil {
-		return output(f.Name, f.Size)
-	}
-	o.Contents = append(o.Contents, make([]byte, 0, f.Size))
-	return (*kept)(&o.Contents[i]), nil
+// keepContent is the default for Request.Output. It adds the next output to Contents.
+func (o *Outcome) keepContent(_ string, size int64) (io.Writer, error) {
+	o.Contents = append(o.Contents, make([]byte, 0, size))
+	return (*kept)(&o.Contents[len(o.Contents)-1]), nil
 }
 
 // kept keeps what is written to it.

@@ -86,7 +86,7 @@ func (r *run) awaitResident(ctx context.Context) (*resident, error) {
 	case preparing <- struct{}{}:
 		defer func() { <-preparing }()
 	case <-ctx.Done():
-		return nil, fmt.Errorf("sandbox: %w", context.Cause(ctx))
+		return nil, interrupted(ctx)
 	}
 	m = r.findResident()
 	if m != nil && !r.recompile {
@@ -130,7 +130,7 @@ func (r *run) prepareResident(ctx context.Context) (*resident, error) {
 	}
 	switch {
 	case ctx.Err() != nil:
-		return nil, fmt.Errorf("sandbox: %w", context.Cause(ctx))
+		return nil, interrupted(ctx)
 	case errors.Is(err, errEnded):
 		return nil, p.death()
 	}
@@ -165,7 +165,7 @@ func (s *session) prepareInWorker(o *order) (translation, error) {
 	runtime.GC() // the outline's scratch space takes its place
 	outline, err := outlineOf(t.module)
 	if err != nil {
-		return t, fmt.Errorf("%w: %w", ErrEngine, err)
+		return t, engineFault(err)
 	}
 	err = t.giveToEngine()
 	if err == nil {

@@ -154,7 +154,7 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 	wall := startWall(time.Duration(r.Limits.Wall)*time.Millisecond, func() { cancel(ErrWallLimit) })
 	defer wall.end()
 	if ctx.Err() != nil {
-		return Outcome{}, fmt.Errorf("sandbox: %w", context.Cause(ctx))
+		return Outcome{}, interrupted(ctx)
 	}
 	defer r.allowCompiling(wall)()
 	p, ended, err := r.start(ctx, memory, wall)
@@ -191,7 +191,7 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 		o.CPU, o.Resident = p.cpu(), p.resident()
 		return o, nil
 	case ctx.Err() != nil:
-		return Outcome{}, fmt.Errorf("sandbox: %w", context.Cause(ctx))
+		return Outcome{}, interrupted(ctx)
 	case errors.Is(inputErr, ErrInput):
 		return Outcome{}, inputErr
 	case errors.Is(err, errEnded):
@@ -200,6 +200,9 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 	r.dropUnits(err)
 	return Outcome{}, err
 }
+
+// interrupted returns the error for a run whose context has ended.
+func interrupted(ctx context.Context) error { return fmt.Errorf("sandbox: %w", context.Cause(ctx)) }
 
 // Modules of largeModule bytes and more take seconds to compile, and get up to compileTime for each MiB.
 const (

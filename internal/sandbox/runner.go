@@ -75,9 +75,6 @@ func (r Runner) Run(ctx context.Context, q Request, onProgress func(Progress)) (
 	})
 }
 
-// OwnGroup returns the cgroup that systemd delegated to this process, for Runner.Group, or nil if there is none.
-func OwnGroup() (*child.Group, error) { return child.OwnGroup() }
-
 func (r Runner) eager() bool { return r.Eager || r.Batch || os.Getenv(Urgent) != "" }
 
 // urge has a child not step back.

@@ -199,7 +199,7 @@ func (s *session) execute(contents [][]byte, state []byte, prepare preparer) err
 	if !s.prepared && !shape.again && !inBrowser { // an image is placed only once, and a browser would copy it
 		err = ready.split(s.Meter)
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrEngine, err)
+			return engineFault(err)
 		}
 	}
 	weights, err := wasm.WeightsOfCalls(s.Meter)
@@ -234,12 +234,12 @@ func (s *session) execute(contents [][]byte, state []byte, prepare preparer) err
 		p.translation = translation{units: p.units} // the program's time may be long
 		s.life.beat()
 	}
-	end, err := p.run(context.Background(), s.engine)
+	o, err := p.run(context.Background(), s.engine)
 	if err != nil {
 		return err
 	}
-	o := Outcome{Exit: end.exit, Work: end.work, Memory: end.memory, Trail: end.trail, Diagnostic: string(system.Stderr(child.MaxDiagnostic))}
-	if end.exit.Trap() {
+	o.Diagnostic = string(system.Stderr(child.MaxDiagnostic))
+	if o.Exit.Trap() {
 		return s.sendOutcome(o, nil)
 	}
 	outputs := system.Outputs()

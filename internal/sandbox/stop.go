@@ -2,7 +2,6 @@ package sandbox
 
 import (
 	"context"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -41,7 +40,7 @@ func (g stopGuard) run(ctx context.Context, program func() (Outcome, error)) (Ou
 		pace.Sleep(ctx, afterWarning-time.Since(*g.warned.Load()))
 	}
 	if ctx.Err() != nil {
-		return Outcome{}, fmt.Errorf("sandbox: %w", context.Cause(ctx))
+		return Outcome{}, interrupted(ctx)
 	}
 	return o, err
 }

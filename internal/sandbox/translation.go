@@ -225,7 +225,7 @@ func (r Runner) Inspect(ctx context.Context, module []byte, meter uint16, memory
 func inspected(module []byte) (Outcome, error) {
 	info, err := wasm.Inspect(module)
 	if err != nil {
-		return Outcome{}, fmt.Errorf("%w: %w", ErrEngine, err)
+		return Outcome{}, engineFault(err)
 	}
 	return Outcome{Memory: uint64(info.Memory.Min) * task.WasmPage}, nil
 }

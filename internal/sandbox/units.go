@@ -119,7 +119,7 @@ func (s *session) compileUnit() error {
 	p := &program{translation: translation{module: s.Module}, wanted: true, limits: s.Limits}
 	err := p.compile(context.Background(), s.engine)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrEngine, err)
+		return engineFault(err)
 	}
 	s.tell(p.translation)
 	return s.sendOutcome(Outcome{}, nil)

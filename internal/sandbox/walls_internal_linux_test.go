@@ -20,8 +20,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/sheafgrid/sheaf/addons/containers/container"
+	"github.com/sheafgrid/sheaf/addons/containers/greeter"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
-	"github.com/sheafgrid/sheaf/internal/sandbox/native"
 	"github.com/sheafgrid/sheaf/lab/imagetest"
 	"github.com/sheafgrid/sheaf/lab/slow"
 	"github.com/sheafgrid/sheaf/lab/system"
@@ -255,7 +255,7 @@ func asAnOrdinaryUser(t *testing.T) {
 func triesAsNative(t *testing.T, socket string) map[string]string {
 	r := Runner{Command: []string{self(t), "-test.run=^TestTheSecondWallAlone$", "--", "native", "all", socket}, Eager: true, Native: container.Runtime{}}
 	o, err := r.Run(t.Context(), Request{
-		Module: native.Hello(NativeMeter()), Meter: NativeMeter(),
+		Module: greeter.Hello(NativeMeter()), Meter: NativeMeter(),
 		Limits: task.Limits{Work: 60e9, Memory: 1 << 30, Output: 1 << 20, Wall: AmpleTime},
 	}, nil)
 	if err != nil || o.Exit != 0 {

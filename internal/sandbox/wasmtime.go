@@ -67,7 +67,7 @@ func loadWasmtime(ctx context.Context, p *program) (machine, error) {
 	g := &wasmtimeGuest{program: p, code: code, linker: wasmtime.NewLinker(engine)}
 	for _, f := range wasi.Functions() {
 		if err := g.linker.FuncNew(f.Module, f.Name, wasmtimeType(f.Func), g.function(f)); err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrEngine, err)
+			return nil, engineFault(err)
 		}
 	}
 	if len(p.units) > 0 {
@@ -85,17 +85,13 @@ func compileWasmtime(p *program) error {
 func (g *wasmtimeGuest) layOutCore() error {
 	err := g.linker.FuncNew(wasm.LoaderModule, wasm.LoadImport, wasmtimeType(wasm.FuncType{Params: []wasm.ValueType{wasm.I32}}), g.loadUnit)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrEngine, err)
+		return engineFault(err)
 	}
 	err = g.layOut()
 	if err != nil {
 		return err
 	}
-	err = g.linker.DefineInstance(g.store, wasm.CoreModule, g.instance)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrEngine, err)
-	}
-	return nil
+	return engineFault(g.linker.DefineInstance(g.store, wasm.CoreModule, g.instance))
 }
 
 // loadUnit is wasm.LoadImport.
@@ -175,7 +171,7 @@ func (p *program) wasmtimeModule(engine *wasmtime.Engine) (*wasmtime.Module, err
 	}
 	if p.wanted {
 		if p.code, err = m.Serialize(); err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrEngine, err)
+			return nil, engineFault(err)
 		}
 		p.code = withoutAddressMap(p.code)
 	}
@@ -333,7 +329,7 @@ func (g *wasmtimeGuest) call(_ context.Context, export string) (uint32, task.Exi
 			}
 		}
 	}
-	return 0, 0, fmt.Errorf("%w: %w", ErrEngine, err)
+	return 0, 0, engineFault(err)
 }
 
 // wasmtimeTraps are the ways in which WebAssembly traps, as wasmtime tells them apart.

@@ -63,7 +63,7 @@ func (g *guest) load(ctx context.Context) (machine, error) {
 	if len(g.program.code) > 0 {
 		g.calls.begin() // loading leaves too little garbage for a collection to pay
 	}
-	err := g.offer(ctx, g.runtime)
+	err := g.offer(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (g *guest) load(ctx context.Context) (machine, error) {
 func (g *guest) compile(ctx context.Context, p *program) (wazero.CompiledModule, error) {
 	module, err := g.source(p)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrEngine, err)
+		return nil, engineFault(err)
 	}
 	kept := len(p.code) > 0
 	g.cache = wazeroCode{program: p}
@@ -184,21 +184,21 @@ type guest struct {
 func (g *guest) Read(offset, n uint32) ([]byte, bool) { return g.memory.Read(offset, n) }
 
 // offer makes the system's functions importable.
-func (g *guest) offer(ctx context.Context, rt wazero.Runtime) error {
+func (g *guest) offer(ctx context.Context) error {
 	hosts := map[string]wazero.HostModuleBuilder{}
 	for _, f := range wasi.Functions() {
 		if hosts[f.Module] == nil {
-			hosts[f.Module] = rt.NewHostModuleBuilder(f.Module)
+			hosts[f.Module] = g.runtime.NewHostModuleBuilder(f.Module)
 		}
 		hosts[f.Module].NewFunctionBuilder().WithGoFunction(g.function(f), valueTypes(f.Func.Params), valueTypes(f.Func.Results)).Export(f.Name)
 	}
 	if len(g.program.units) > 0 {
-		hosts[wasm.LoaderModule] = rt.NewHostModuleBuilder(wasm.LoaderModule).NewFunctionBuilder().
+		hosts[wasm.LoaderModule] = g.runtime.NewHostModuleBuilder(wasm.LoaderModule).NewFunctionBuilder().
 			WithGoFunction(api.GoFunc(g.loadUnit), []api.ValueType{api.ValueTypeI32}, nil).Export(wasm.LoadImport)
 	}
 	for _, host := range hosts {
 		if _, err := host.Instantiate(ctx); err != nil {
-			return fmt.Errorf("%w: %w", ErrEngine, err)
+			return engineFault(err)
 		}
 	}
 	return nil
@@ -284,7 +284,7 @@ func (g *guest) call(ctx context.Context, export string) (uint32, task.Exit, err
 
 func (g *guest) renew(ctx context.Context) error {
 	if err := g.module.Close(ctx); err != nil {
-		return fmt.Errorf("%w: %w", ErrEngine, err)
+		return engineFault(err)
 	}
 	defer g.calls.look()
 	return g.layOut(ctx)
@@ -311,7 +311,7 @@ func exitOf(err error) (task.Exit, error) {
 			return exit, nil
 		}
 	}
-	return 0, fmt.Errorf("%w: %w", ErrEngine, err)
+	return 0, engineFault(err)
 }
 
 // traps are wazero's names for the ways in which WebAssembly traps.

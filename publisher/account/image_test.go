@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/containers/greeter"
 	"github.com/sheafgrid/sheaf/internal/remote"
-	"github.com/sheafgrid/sheaf/internal/sandbox/native"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/lab/imagetest"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -36,7 +36,7 @@ func TestImagesOnAnOldCluster(t *testing.T) {
 	}
 	defer r.Close()
 	a := New(r, ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
-	file := imagetest.Save(t, "a.tar", imagetest.Tar(imagetest.Program("bin/a", native.Hello(task.MeterLinuxAMD64)), imagetest.File("root/model", "x")))
+	file := imagetest.Save(t, "a.tar", imagetest.Tar(imagetest.Program("bin/a", greeter.Hello(task.MeterLinuxAMD64)), imagetest.File("root/model", "x")))
 	plan := func(more string) *publisher.Plan {
 		text := fmt.Appendf(nil, "{image: %q, command: a, reduce: {command: a}, split: {grid: {x: [1, 2]}}, name: a%s}", file, more)
 		f, err := publisher.Load(imagetest.Save(t, "job.yaml", text))

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/formats"
+	"github.com/sheafgrid/sheaf/addons/containers/greeter"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
-	"github.com/sheafgrid/sheaf/internal/sandbox/native"
 	"github.com/sheafgrid/sheaf/lab/boincjob"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -124,7 +124,7 @@ func TestRefusedTasksAreReportedAndTheOthersRun(t *testing.T) {
 	expect(job.Add(guest, args), protocol.FailureProgram, "T1").Task.Seed++
 	expect(job.Add(guest, args), protocol.FailureProgram, "not signed").Version.Signature[0]++
 	boincjob.Sign(expect(job.Add(guest, args), protocol.FailureProgram, "previously published"), 2)
-	a := expect(job.Add(native.Hello(task.MeterLinuxAMD64), nil), protocol.FailureProgram, "native programs do not run")
+	a := expect(job.Add(greeter.Hello(task.MeterLinuxAMD64), nil), protocol.FailureProgram, "native programs do not run")
 	a.Task.Meter = task.MeterLinuxAMD64
 	boincjob.Sign(a, 1)
 	expect(job.Add([]byte("no module"), nil), protocol.FailureProgram, "refused")

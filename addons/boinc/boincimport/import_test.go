@@ -12,7 +12,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"github.com/sheafgrid/sheaf/internal/sandbox/native"
+	"github.com/sheafgrid/sheaf/addons/containers/greeter"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -35,7 +35,7 @@ func someProject() files {
 			<file><physical_name>worker_1.10</physical_name><logical_name>worker</logical_name></file>
 			<file><physical_name>job_1.10.xml</physical_name><logical_name>job.xml</logical_name></file></version>`,
 		version + "wrapper_26018":   "boinc_lockfile",
-		version + "worker_1.10":     string(native.Hello(task.MeterLinuxAMD64)),
+		version + "worker_1.10":     string(greeter.Hello(task.MeterLinuxAMD64)),
 		version + "worker_1.10.sig": "signature",
 		version + "job_1.10.xml":    wrapper(usual),
 		"templates/Fold_It_in": `<file_info><number>0</number></file_info><workunit><file_ref><file_number>0</file_number><open_name>in</open_name></file_ref>

@@ -19,14 +19,14 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/sheafgrid/sheaf/addons/containers/greeter"
 	"github.com/sheafgrid/sheaf/addons/containers/image"
-	"github.com/sheafgrid/sheaf/internal/sandbox/native"
 	it "github.com/sheafgrid/sheaf/lab/imagetest"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 var (
-	hello = it.Program("usr/bin/hello", native.Hello(task.MeterLinuxAMD64))
+	hello = it.Program("usr/bin/hello", greeter.Hello(task.MeterLinuxAMD64))
 	base  = it.Tar(it.Folder("./"), it.Symlink("./bin", "usr/bin"), hello, it.File("etc/old", "old"))
 	top   = it.Tar(it.File("etc/.wh.old", ""), it.File("app/main.py", "print()"), it.Folder("data"))
 )
@@ -276,7 +276,7 @@ func TestBadImagesSayWhatToDo(t *testing.T) {
 
 func TestCommands(t *testing.T) {
 	s, err := read(t, it.Tar(it.Symlink("bin", "usr/bin"), hello, it.Program("usr/bin/also", hello.Content), it.File("usr/bin/text", "x"),
-		it.Program("opt/arm", native.Hello(task.MeterLinuxARM64)), it.File("out/model", "x")))
+		it.Program("opt/arm", greeter.Hello(task.MeterLinuxARM64)), it.File("out/model", "x")))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -82,7 +82,7 @@ func (s *Saved) hiddenInput(u Use) (gain string, essential bool) {
 	if s.Folder == "" {
 		return "", false
 	}
-	named, knowsIn := namedPaths(u.Args)
+	named := namedPaths(u.Args)
 	for _, in := range u.Inputs {
 		own := path.Join(s.Folder, in.Path)
 		top, _, _ := strings.Cut(in.Path, "/")
@@ -92,7 +92,7 @@ func (s *Saved) hiddenInput(u Use) (gain string, essential bool) {
 			gain = cmp.Or(gain, fmt.Sprintf("find the input %.80q in the working directory", in.Path))
 		case n != nil && (n.Digest == nil || in.Digest == nil || *n.Digest != in.Digest()):
 			gain = fmt.Sprintf("read the input %.80q instead of the image's %.80q", in.Path, own)
-			if named[in.Path] && !knowsIn {
+			if named[in.Path] && !named["/in"] {
 				return gain, true
 			}
 		}
@@ -100,16 +100,16 @@ func (s *Saved) hiddenInput(u Use) (gain string, essential bool) {
 	return gain, false
 }
 
-// namedPaths returns everything in a command that could be a path, and whether /in itself is among them.
-func namedPaths(args []string) (named map[string]bool, namesIn bool) {
-	named = map[string]bool{}
+// namedPaths returns everything in a command that could be a path.
+func namedPaths(args []string) map[string]bool {
+	named := map[string]bool{}
 	for _, arg := range args {
 		words := strings.FieldsFunc(arg, func(r rune) bool { return strings.ContainsRune(" \t\n'\"=,;:|&<>()", r) })
 		for _, word := range append(words, arg) {
 			named[path.Clean(word)] = true
 		}
 	}
-	return named, named["/in"]
+	return named
 }
 
 // home returns the directory that Docker would use as $HOME, or "" if it has no files.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/containers/greeter"
 	"github.com/sheafgrid/sheaf/internal/sandbox/native"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -61,11 +62,11 @@ func TestMeter(t *testing.T) {
 // What Hello makes is run by package sandbox's tests.
 func TestHello(t *testing.T) {
 	for _, want := range []uint16{task.MeterLinuxAMD64, task.MeterLinuxARM64} {
-		if got, err := native.Meter(native.Hello(want)); got != want || err != nil {
+		if got, err := native.Meter(greeter.Hello(want)); got != want || err != nil {
 			t.Errorf("meter %d, %v, want %d", got, err, want)
 		}
 	}
-	if b := native.Hello(2); b != nil {
+	if b := greeter.Hello(2); b != nil {
 		t.Errorf("%d bytes for no platform", len(b))
 	}
 }
