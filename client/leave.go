@@ -61,7 +61,8 @@ func (r *run) leave() error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.status.Tasks = slices.DeleteFunc(r.status.Tasks, func(t TaskStatus) bool { return r.index[t.Attempt] == nil })
+	// Status reads the old slice without the lock.
+	r.status.Tasks = slices.DeleteFunc(slices.Clone(r.status.Tasks), func(t TaskStatus) bool { return r.index[t.Attempt] == nil })
 	return nil
 }
 
