@@ -23,9 +23,7 @@ func (p *planner) contact() {
 	want, low := p.want(), p.low()
 	at, why := p.nextRoutineCall(want), because(CodeDue, "A check-in with a coordinator is due.")
 	earlier := func(t time.Time, reason Reason) {
-		if !t.After(p.now) {
-			t = p.now
-		}
+		t = latest(p.now, t)
 		if t.Before(at) {
 			at, why = t, reason
 		}
@@ -42,9 +40,7 @@ func (p *planner) contact() {
 	if want > 0 && low && !c.Unmet {
 		earlier(p.now, because(CodeWanted, "Room for more tasks: %d.", want))
 	}
-	if at.Before(c.NotBefore) {
-		at = c.NotBefore
-	}
+	at = latest(at, c.NotBefore)
 	if at.After(p.now) {
 		p.out.NextCall = at
 		p.wake(at)
@@ -88,7 +84,10 @@ func (p *planner) overall() Reason {
 	case running > 0 && p.idle.Code == CodeTrouble:
 		return p.idle
 	case running > 0:
-		text := "Computing " + tasksText(running)
+		text := fmt.Sprintf("Computing %d task", running)
+		if running > 1 {
+			text += "s"
+		}
 		if running >= p.cores {
 			text += ", the most allowed right now"
 		}
@@ -101,7 +100,7 @@ func (p *planner) overall() Reason {
 	case p.barred.Code != "":
 		return p.barred
 	case c.Trouble != "":
-		return because(CodeNoContact, "%s", c.Trouble)
+		return Reason{CodeNoContact, c.Trouble}
 	case p.out.Displaced:
 		return because(CodeElsewhere, "Waiting for idle time; other clusters need the machine.")
 	case p.cores == 0 && p.count(StageReady, StageHeld) > 0:
@@ -254,7 +253,7 @@ func (p *planner) want() int {
 		p.wake(p.queue.Declined.Until)
 		return 0
 	}
-	if p.idle.Code != "" || p.rules.Finishing || p.soon == 0 || b.unsent >= 2*p.soon+maxUnsent {
+	if p.paused() || p.rules.Finishing || b.unsent >= 2*p.soon+maxUnsent {
 		return 0
 	}
 	room := time.Duration(2*p.soon)*b.share - b.held
@@ -268,7 +267,7 @@ func (p *planner) want() int {
 
 // low reports that cores may soon be idle, so that a call must not wait: too little is in reserve.
 func (p *planner) low() bool {
-	if p.idle.Code != "" || p.soon == 0 {
+	if p.paused() {
 		return true
 	}
 	b := &p.buffer
@@ -306,22 +305,13 @@ func (p *planner) urgent() {
 			at = sooner(at, a.Deadline.Add(-urgentBefore))
 		}
 	}
-	switch c := &p.queue.Contact; {
-	case at.IsZero():
+	if at.IsZero() {
 		return
-	case at.Before(c.NotBefore):
-		at = c.NotBefore
 	}
+	at = latest(at, p.queue.Contact.NotBefore)
 	if at.After(p.now) {
 		p.wake(at)
 		return
 	}
 	p.out.Actions = append(p.out.Actions, Action{Kind: Exchange, Reason: because(CodeReporting, "A result's deadline is approaching.")})
-}
-
-func tasksText(n int) string {
-	if n == 1 {
-		return "1 task"
-	}
-	return fmt.Sprintf("%d tasks", n)
 }

@@ -30,9 +30,8 @@ func (p *planner) foresee() {
 		cores = min(max(due/core, 1), cores)
 	}
 	p.loads = make([]time.Duration, cores)
-	for _, i := range p.order {
-		a := &p.queue.Attempts[i]
-		if _, gone := p.gone[i]; !gone && !a.Stopping && !a.computed() && !a.Deadline.IsZero() {
+	for i, a := range p.undecided {
+		if !a.Stopping && !a.computed() && !a.Deadline.IsZero() {
 			p.estimate(i, a)
 		}
 	}
@@ -165,8 +164,8 @@ func (p *planner) yield(going []int, free int) map[int]bool {
 // rush starts or resumes urgent tasks before all others. A held one goes first, unless another is due much sooner.
 func (p *planner) rush() {
 	var urgent []int
-	for _, i := range p.order {
-		if _, gone := p.gone[i]; p.first(i) && !gone && p.awaitsCore(&p.queue.Attempts[i]) {
+	for i, a := range p.undecided {
+		if p.first(i) && p.awaitsCore(a) {
 			urgent = append(urgent, i)
 		}
 	}

@@ -185,9 +185,8 @@ func (p *planner) returnSurplus() {
 	}
 	var lost time.Time // when it last lost a core
 	p.each(StageHeld, func(_ int, a *Attempt) { lost = latest(lost, a.Since) })
-	for _, i := range p.order {
-		a := &p.queue.Attempts[i]
-		if _, gone := p.gone[i]; gone || a.Stopping || a.computed() || a.Stage == StageRunning {
+	for i, a := range p.undecided {
+		if a.Stopping || a.computed() || a.Stage == StageRunning {
 			continue
 		}
 		end := latest(lost, a.Since).Add(leastPatience)

@@ -132,11 +132,20 @@ func (p *planner) wake(t time.Time) {
 	}
 }
 
+// undecided yields the attempts that are still to be decided on, the earliest deadline first.
+func (p *planner) undecided(yield func(int, *Attempt) bool) {
+	for _, i := range p.order {
+		if _, gone := p.gone[i]; !gone && !yield(i, &p.queue.Attempts[i]) {
+			return
+		}
+	}
+}
+
 // each visits the attempts at a stage that are still to be decided on, the earliest deadline first.
 func (p *planner) each(stage Stage, visit func(i int, a *Attempt)) {
-	for _, i := range p.order {
-		if _, gone := p.gone[i]; !gone && p.queue.Attempts[i].Stage == stage {
-			visit(i, &p.queue.Attempts[i])
+	for i, a := range p.undecided {
+		if a.Stage == stage {
+			visit(i, a)
 		}
 	}
 }
@@ -156,8 +165,7 @@ func (p *planner) count(stages ...Stage) int {
 
 // drop removes what must not, or need not, be computed or uploaded.
 func (p *planner) drop() {
-	for _, i := range p.order {
-		a := &p.queue.Attempts[i]
+	for i, a := range p.undecided {
 		if a.Stopping {
 			continue // it is decided on when it has stopped
 		}

@@ -187,8 +187,11 @@ func (r *Rules) validateClusters() error {
 }
 
 // Name is what the owner calls a cluster: its address, as in PROJECT@ADDRESS.
-func (c *Cluster) Name() string {
-	_, address, _ := strings.Cut(c.URL, "://")
+func (c *Cluster) Name() string { return AddressOf(c.URL) }
+
+// AddressOf returns a URL without its scheme, which is how owners name clusters.
+func AddressOf(url string) string {
+	_, address, _ := strings.Cut(url, "://")
 	return strings.TrimRight(address, "/")
 }
 
