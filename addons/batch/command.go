@@ -22,7 +22,6 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
-	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 
@@ -102,7 +101,7 @@ func (c *Command) batchConfig() (cfg Config, err error) {
 	if err := c.CheckFlags(); err != nil {
 		return cfg, err
 	}
-	link, err := manage.Connect(remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP}) // only checks the addresses
+	link, err := manage.Connect(c.Target()) // only checks the addresses
 	if err != nil {
 		return cfg, err
 	}

@@ -57,14 +57,14 @@ func (c *joinCommand) Run(a *app) error {
 		return errors.New("the client has not reached its first cluster yet, so it cannot tell whether this is a different cluster. Try again later")
 	}
 	j := control.Join{URL: c.URL, ID: view.Cluster, Weight: c.Weight, Allow: c.Allow, First: first.First && first.ID == view.Cluster}
-	cluster := plan.Cluster{URL: c.URL}
-	done := fmt.Sprintf("The client now also computes for %s, with a weight of %d.", cluster.Name(), c.Weight)
-	example := control.Full("PROJECT", cluster.Name())
+	address := plan.AddressOf(c.URL)
+	done := fmt.Sprintf("The client now also computes for %s, with a weight of %d.", address, c.Weight)
+	example := control.Full("PROJECT", address)
 	if j.First {
 		example = "PROJECT"
 	}
 	if s.NeedsCluster() {
-		done = fmt.Sprintf("The client now computes for %s.", cluster.Name())
+		done = fmt.Sprintf("The client now computes for %s.", address)
 	}
 	done += callsItself(view)
 	if len(c.AllowNative) > 0 {

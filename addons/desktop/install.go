@@ -90,7 +90,7 @@ func (c *RunCommand) checkJoin(a *app) error {
 	if len(c.Join) == 0 || len(c.Allow)+len(c.AllowNative) == 0 {
 		return nil
 	}
-	return manage.CheckJoin(a.Context, c.Data, remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP})
+	return manage.CheckJoin(a.Context, c.Data, c.Target())
 }
 
 // backgroundArgs returns the arguments with which a service manager or a supervisor runs this client. Projects and limits

@@ -34,7 +34,7 @@ func sayRequests(a *app, projects []control.Project) {
 	}
 	a.Say("")
 	possible := false
-	for _, p := range waiting[:min(len(waiting), maxRequests)] {
+	for _, p := range firstN(waiting, maxRequests) {
 		if p.Obstacle() != "" {
 			a.Say("Project %s asks to run native programs, but this machine cannot run them: %s.", withoutPins(p.Name), p.Obstacle())
 			continue

@@ -104,6 +104,11 @@ func (c *RunCommand) resolveFlags(a *app) error {
 	return nil
 }
 
+// Target returns how to reach the cluster in --join.
+func (c *RunCommand) Target() remote.Config {
+	return remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP}
+}
+
 // ClientConfig returns the part of an agent's configuration that follows from the flags and the rules alone.
 func (c *RunCommand) ClientConfig(own plan.Rules) client.Config {
 	return client.Config{
@@ -119,7 +124,7 @@ func (c *RunCommand) checkNewPermissions(ctx context.Context, own plan.Rules, he
 	if len(c.Join) == 0 || own.Left || err == nil && !own.Exceeds(&saved.Projects) {
 		return nil
 	}
-	return manage.CheckJoin(ctx, c.Data, remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP})
+	return manage.CheckJoin(ctx, c.Data, c.Target())
 }
 
 // finishSetup does the steps that need the lock on the data directory: it checks that the directory belongs to the

@@ -135,42 +135,29 @@ func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
 
 // limitWarnings returns warnings about limits that the owner probably did not intend.
 func limitWarnings(rules plan.Rules, m *plan.Machine) (texts []string) {
-	if text := coresWarning(m.Cores, rules.Cores); text != "" {
-		texts = append(texts, text)
-	}
-	if text := memoryWarning(m, rules.Memory); text != "" {
-		texts = append(texts, text)
-	}
+	texts = excessWarnings(rules, m)
 	if rules.Memory < publisher.DefaultMemory {
 		texts = append(texts, fmt.Sprintf("The client only gets tasks that fit this low memory limit. Most jobs ask for %s. Offer more with --memory.", quantity.BytesText(publisher.DefaultMemory)))
 	}
 	return texts
 }
 
-// memoryWarning returns a warning if the owner offers more memory than tasks can get, and "" otherwise.
-func memoryWarning(m *plan.Machine, offered uint64) string {
-	if m.Memory == 0 || offered <= m.Memory {
-		return ""
+// excessWarnings returns warnings if the owner offers more CPUs or memory than the machine has for tasks.
+func excessWarnings(rules plan.Rules, m *plan.Machine) (texts []string) {
+	if rules.Cores > m.Cores {
+		texts = append(texts, fmt.Sprintf("This machine has %s, so it runs no more tasks than that at once.", terminal.Plural(m.Cores, "CPU")))
 	}
-	return fmt.Sprintf("This machine has only %s available for tasks, so no task can use more than that.", quantity.BytesText(m.Memory))
-}
-
-// coresWarning returns a warning if the owner offers more CPUs than the machine has, and "" otherwise.
-func coresWarning(processors, offered int) string {
-	if offered <= processors {
-		return ""
+	if rules.Memory > m.Offers(&rules) {
+		texts = append(texts, fmt.Sprintf("This machine has only %s available for tasks, so no task can use more than that.", quantity.BytesText(m.Memory)))
 	}
-	return fmt.Sprintf("This machine has %s, so it runs no more tasks than that at once.", terminal.Plural(processors, "CPU"))
+	return texts
 }
 
 // missingProject returns a warning with a suggestion if the cluster has no project of this name, and "" otherwise.
 func missingProject(name string, projects []protocol.ProjectView) string {
-	var names []string
-	for _, p := range projects {
-		if p.Name == name {
-			return ""
-		}
-		names = append(names, p.Name)
+	names := namesOf(projects)
+	if slices.Contains(names, name) {
+		return ""
 	}
 	text := "this cluster has no such project yet"
 	if meant := yamlfile.Nearest(name, names); meant != "" {
@@ -181,9 +168,12 @@ func missingProject(name string, projects []protocol.ProjectView) string {
 
 // projectNames lists the first 20 projects, or says that there are none.
 func projectNames(projects []protocol.ProjectView) string {
-	var names []string
-	for _, p := range firstN(projects, 20) {
+	return cmp.Or(strings.Join(firstN(namesOf(projects), 20), ", "), "none yet")
+}
+
+func namesOf(projects []protocol.ProjectView) (names []string) {
+	for _, p := range projects {
 		names = append(names, p.Name)
 	}
-	return cmp.Or(strings.Join(names, ", "), "none yet")
+	return names
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
 	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -98,7 +97,7 @@ func (c *RunCommand) ownRules(m *plan.Machine) (plan.Rules, error) {
 		r = unconditional
 		r.Cores = max(1, m.Cores/2)
 		if c.Cores == 0 && c.RefereeFor == "" {
-			r.When, r.Cores = settings.Usual(m).When, settings.Usual(m).Cores
+			r = settings.Usual(m)
 		}
 	case err != nil:
 		return r, terminal.Usagef("%w\nCorrect the file, or delete it and use --allow and --cores", err)
@@ -120,7 +119,7 @@ func (c *RunCommand) startRules(ctx context.Context, a *app, m *plan.Machine) (p
 	if err != nil {
 		return r, err
 	}
-	target, err := manage.ResolveJoin(ctx, c.Data, &r, remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP})
+	target, err := manage.ResolveJoin(ctx, c.Data, &r, c.Target())
 	switch {
 	case err != nil:
 		return r, err

@@ -136,11 +136,8 @@ func sayRules(a *app, r control.Rules) {
 		_ = settings.Set(&shown, s.Name, s.Value) // a setting that stays zero causes no warning
 	}
 	a.Table([]string{"SETTING", "VALUE", ""}, rows)
-	here := machine.ForTasks(0)
-	for _, warning := range []string{coresWarning(here.Cores, shown.Cores), memoryWarning(here, shown.Memory)} {
-		if warning != "" {
-			a.Say("\n%s", warning)
-		}
+	for _, warning := range excessWarnings(shown, machine.ForTasks(0)) {
+		a.Say("\n%s", warning)
 	}
 	sayUnmeasurable(a, r)
 }

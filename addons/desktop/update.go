@@ -9,9 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
-	"github.com/sheafgrid/sheaf/addons/desktop/service"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
 	"github.com/sheafgrid/sheaf/addons/desktop/update"
@@ -80,7 +78,7 @@ func (c *updateCommand) update(a *app) (r updateResult, err error) {
 			err = errors.New(outcome.Text)
 		}
 		return updateResult{Text: outcome.Text, Waits: &outcome.Ready}, err
-	case service.IsForeign(c.Data):
+	case manage.IsForeign(c.Data):
 		return r, fmt.Errorf("%s belongs to another user; start that user's client and run this command again, so that it can update itself", c.Data)
 	case manage.HasRun(c.Data):
 		u.Trial = newTrial([]string{"client", "run", "--data", c.Data, "--account", manage.AccountFile(c.Data, c.Account)}, c.Data)
@@ -149,10 +147,7 @@ func newUpdater(data string) (*update.Updater, error) {
 
 // newTrial returns a trial that starts a new version with the given arguments, and expects it to answer as a client.
 func newTrial(args []string, data string) *update.Trial {
-	return &update.Trial{Args: args, Answers: func(ctx context.Context) error {
-		_, err := control.Ask(ctx, data, nil)
-		return err
-	}}
+	return &update.Trial{Args: args, Answers: func(ctx context.Context) error { return supervise.Ping(ctx, data) }}
 }
 
 // awaitUpdate waits until a newer version is ready, and no task would lose much work in a restart. It returns nil if ctx

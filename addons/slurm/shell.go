@@ -80,7 +80,7 @@ func (s *shell) report(err error) {
 	}
 }
 
-func (s *shell) block(stmts []*syntax.Stmt) {
+func (s *shell) block(stmts ...*syntax.Stmt) {
 	for _, st := range stmts {
 		if s.done || s.spend(0) != nil {
 			return
@@ -96,7 +96,7 @@ func (s *shell) block(stmts []*syntax.Stmt) {
 func (s *shell) succeeds(stmts ...*syntax.Stmt) (success, ok bool) {
 	obstacles, before := len(s.obstacles), s.call
 	s.tested++
-	s.block(stmts)
+	s.block(stmts...)
 	s.tested--
 	if s.call != before {
 		s.notes.addf(s.line, successNote)
@@ -115,10 +115,10 @@ func (s *shell) statement(st *syntax.Stmt) error {
 	}
 	switch c := st.Cmd.(type) {
 	case *syntax.Block:
-		s.block(c.Stmts)
+		s.block(c.Stmts...)
 	case *syntax.TimeClause:
 		if c.Stmt != nil {
-			s.block([]*syntax.Stmt{c.Stmt})
+			s.block(c.Stmt)
 		}
 	case *syntax.IfClause:
 		s.ifClause(c)
@@ -159,7 +159,7 @@ func (s *shell) binary(c *syntax.BinaryCmd) error {
 	case c.Op == syntax.AndStmt || c.Op == syntax.OrStmt:
 		success, ok := s.succeeds(c.X)
 		if ok && success == (c.Op == syntax.AndStmt) {
-			s.block([]*syntax.Stmt{c.Y})
+			s.block(c.Y)
 		}
 	case commandName(c.Y.Cmd) == "tee" && commandName(c.X.Cmd) != "cd":
 		first, ok := c.X.Cmd.(*syntax.CallExpr)
@@ -187,7 +187,7 @@ func (s *shell) ifClause(c *syntax.IfClause) {
 			return
 		}
 		if success || len(c.Cond) == 0 {
-			s.block(c.Then)
+			s.block(c.Then...)
 			return
 		}
 	}
@@ -203,7 +203,7 @@ func (s *shell) forClause(c *syntax.ForClause) error {
 	s.failed = false
 	for _, item := range items {
 		s.set(loop.Name.Value, scalar(item), nil)
-		s.block(c.Do)
+		s.block(c.Do...)
 	}
 	return err
 }
@@ -222,7 +222,7 @@ func (s *shell) caseClause(c *syntax.CaseClause) error {
 			case item.Op != syntax.Break:
 				return unsupported(c)
 			case re.MatchString(value):
-				s.block(item.Stmts)
+				s.block(item.Stmts...)
 				return nil
 			}
 		}

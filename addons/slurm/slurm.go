@@ -141,7 +141,7 @@ func (t *translator) evaluate(ctx context.Context, script *syntax.File) (calls [
 	vars := t.variables(ids)
 	for _, id := range ids {
 		s := newShell(t, id, vars)
-		s.block(script.Stmts)
+		s.block(script.Stmts...)
 		if s.call == nil {
 			t.notes.addf(0, "Tasks that do not run the program, such as task %d, are left out.", id)
 		} else {

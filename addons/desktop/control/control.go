@@ -88,6 +88,14 @@ type Cluster struct {
 	Referrer remote.Network `json:"referrer,omitempty"` // set if its address came from a list; see remote.Config
 }
 
+// Key returns the name by which a Change refers to the cluster.
+func (k Cluster) Key() string {
+	if k.First {
+		return First
+	}
+	return k.Name
+}
+
 // Rules are what the owner allows.
 type Rules struct {
 	All         bool               `json:"all"` // every project
@@ -394,6 +402,14 @@ func Full(project, cluster string) string {
 		return project
 	}
 	return project + "@" + cluster
+}
+
+// AppendFull appends the Full names of a cluster's projects to a list.
+func AppendFull(list []string, cluster string, projects ...string) []string {
+	for _, p := range projects {
+		list = append(list, Full(p, cluster))
+	}
+	return list
 }
 
 func notJoined(name string) error {

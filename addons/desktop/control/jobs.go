@@ -47,9 +47,12 @@ func PartText(of diary.Job) string {
 	case p > 99 && p < 100:
 		part = "99 %"
 	}
-	tasks, verb := quantity.Grouped(j.Results)+" tasks", map[bool]string{true: "are", false: "were"}[j.Open()]
+	tasks, verb, ongoing := quantity.Grouped(j.Results)+" tasks", "were", "are"
 	if j.Results == 1 {
-		tasks, verb = "task", map[bool]string{true: "is", false: "was"}[j.Open()]
+		tasks, verb, ongoing = "task", "was", "is"
+	}
+	if j.Open() {
+		verb = ongoing
 	}
 	text := fmt.Sprintf("Your %s %s %s of %s.", tasks, verb, part, j.Title())
 	if j.Wrong > 0 {

@@ -71,21 +71,17 @@ func denyNative(of *plan.Projects, project, said string) error {
 // among those already joined, the change only adds the permissions. Clusters are matched by ID, so consent never goes to
 // another cluster's project of the same name.
 func (j Join) Enlist(native []string, joined []Cluster) Change {
-	change, name := Change{Join: &j}, (&plan.Cluster{URL: j.URL}).Name()
+	change, name := Change{Join: &j}, plan.AddressOf(j.URL)
 	i := slices.IndexFunc(joined, func(k Cluster) bool { return k.ID == j.ID })
 	if j.First {
 		name = ""
 	} else if i >= 0 {
 		name = joined[i].Name
 	}
-	for _, p := range native {
-		change.AllowNative = append(change.AllowNative, Full(p, name))
-	}
+	change.AllowNative = AppendFull(nil, name, native...)
 	if i >= 0 {
 		change.Join = nil
-		for _, p := range j.Allow {
-			change.Allow = append(change.Allow, Full(p, name))
-		}
+		change.Allow = AppendFull(nil, name, j.Allow...)
 	}
 	return change
 }

@@ -40,18 +40,13 @@ func socketOf(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	owner, _ := ownerOf(info)
+	owner := ownerOf(info)
 	own := filepath.Join(temporary, fmt.Sprintf("sheaf-%d", owner))
 	info, err = os.Lstat(own)
-	if err == nil && (!info.IsDir() || info.Mode().Perm() != 0o700 || !ownedBy(info, owner)) {
+	if err == nil && (!info.IsDir() || info.Mode().Perm() != 0o700 || ownerOf(info) != owner && ownerOf(info) != 0) {
 		return "", fmt.Errorf("%s is not a private directory of the client's user", own)
 	}
 	return filepath.Join(own, fmt.Sprintf("%x.sock", sha256.Sum256([]byte(dir)))[:24]), nil
-}
-
-func ownedBy(info fs.FileInfo, user int) bool {
-	uid, known := ownerOf(info)
-	return !known || uid == user || uid == 0
 }
 
 // Listen opens the socket of a data folder whose lock the caller holds. Who asks from now on waits for Serve.
@@ -108,18 +103,11 @@ func dial(ctx context.Context, dir string) (net.Conn, error) {
 		return nil, err
 	}
 	if info, err := os.Stat(dir); err == nil {
-		owner, owned := ownerOf(info)
-		if client, known := userOf(c); !known || !owned || client == owner || client == 0 {
+		if client, known := userOf(c); !known || client == ownerOf(info) || client == 0 {
 			return c, nil
 		}
 	}
 	return nil, errors.Join(fmt.Errorf("the process listening on %s does not belong to the owner of %s", path, dir), c.Close())
 }
 
-func ownerOf(info fs.FileInfo) (uid int, known bool) {
-	s, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return 0, false
-	}
-	return int(s.Uid), true
-}
+func ownerOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }

@@ -58,7 +58,7 @@ func CheckJoin(ctx context.Context, dir string, cfg remote.Config) error {
 	}
 	defer r.Close()
 	view, err := r.Cluster(ctx)
-	known := slices.ContainsFunc(own.Members, func(url string) bool { return addressOf(url) == addressOf(cfg.URLs[0]) })
+	known := slices.ContainsFunc(own.Members, func(url string) bool { return plan.AddressOf(url) == plan.AddressOf(cfg.URLs[0]) })
 	switch {
 	case err == nil && view.Cluster != own.ID:
 		return OtherCluster(dir, own.ID, cfg.URLs[0], view.Cluster)
@@ -84,22 +84,15 @@ func ClusterName(text string, all []control.Cluster) string {
 	if len(namesakes) == 1 { // the owner may leave out the fingerprint
 		text = namesakes[0].Name
 	}
-	wanted := addressOf(text)
+	wanted := plan.AddressOf(text)
 	if !strings.Contains(text, "://") {
-		wanted = addressOf("://" + text)
+		wanted = plan.AddressOf("://" + text)
 	}
 	for _, k := range all {
-		matches := func(url string) bool { return addressOf(url) == wanted }
-		if k.Name != text && !slices.ContainsFunc(k.Members, matches) && (len(text) < 4 || !strings.HasPrefix(k.ID.String(), text)) {
-			continue
+		matches := func(url string) bool { return plan.AddressOf(url) == wanted }
+		if k.Name == text || slices.ContainsFunc(k.Members, matches) || len(text) >= 4 && strings.HasPrefix(k.ID.String(), text) {
+			return k.Key()
 		}
-		if k.First {
-			return control.First
-		}
-		return k.Name
 	}
 	return text
 }
-
-// addressOf returns a URL without its scheme, which is how owners name clusters.
-func addressOf(url string) string { return (&plan.Cluster{URL: url}).Name() }

@@ -35,7 +35,7 @@ func WithFinder(ctx context.Context, dir, account string, plainHTTP bool, use fu
 	if running {
 		return true, use(control.FinderAt(dir))
 	}
-	if belongsToOther(dir) { // the client could not read the files that this process would create
+	if IsForeign(dir) { // the client could not read the files that this process would create
 		return false, fmt.Errorf("the client in %s belongs to another user, and is not running. Run this command as that user, or start the client first: sheaf client start", dir)
 	}
 	if HasRun(dir) {

@@ -2,5 +2,5 @@
 
 package manage
 
-// belongsToOther returns false, because new files inherit the permissions of their directory here.
-func belongsToOther(string) bool { return false }
+// IsForeign returns false, because new files inherit the permissions of their directory here.
+func IsForeign(string) bool { return false }

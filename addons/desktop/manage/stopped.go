@@ -54,7 +54,7 @@ func Saved(dir string, r plan.Rules) control.Status {
 		if k.First {
 			k.Name = control.First
 			if len(k.Members) > 0 {
-				k.Name = addressOf(k.Members[0])
+				k.Name = plan.AddressOf(k.Members[0])
 			}
 		}
 		s.Clusters = append(s.Clusters, k)

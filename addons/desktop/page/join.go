@@ -1,6 +1,7 @@
 package page
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -62,22 +63,18 @@ func (s *Page) askProjects(w http.ResponseWriter, r *http.Request) {
 func (s *Page) join(w http.ResponseWriter, r *http.Request) {
 	d := joinData{Cluster: r.PostFormValue("cluster"), Preset: r.PostFormValue("preset")}
 	d.Chosen = r.PostForm["project"]
-	refused := func(wrong string) { s.show(w, "join", wrong, d) }
 	s.joining.Lock()
 	defer s.joining.Unlock()
 	err := s.preview(r, &d, []string{d.Cluster})
-	if err != nil {
-		refused(sentence(err))
-		return
-	}
-	if d.Preview.ID.String() != r.PostFormValue("id") {
+	if err == nil && d.Preview.ID.String() != r.PostFormValue("id") {
 		d.Chosen = nil
-		refused("A different cluster now answers at this address. Check its projects, and choose again.")
-		return
+		err = errors.New("a different cluster now answers at this address. Check its projects, and choose again")
 	}
-	err = s.Clusters.Join(r.Context(), d.Preview, d.Chosen, d.Preset)
+	if err == nil {
+		err = s.Clusters.Join(r.Context(), d.Preview, d.Chosen, d.Preset)
+	}
 	if err != nil {
-		refused(sentence(err))
+		s.show(w, "join", sentence(err), d)
 		return
 	}
 	http.Redirect(w, r, "/", http.StatusSeeOther)

@@ -6,17 +6,9 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 )
 
-// clusterKey returns the name by which a control.Change refers to a cluster.
-func clusterKey(k control.Cluster) string {
-	if k.First {
-		return control.First
-	}
-	return k.Name
-}
-
 func (s *Page) joined(key string) (control.Cluster, bool) {
 	for _, k := range s.Machine.Status().Clusters {
-		if clusterKey(k) == key {
+		if k.Key() == key {
 			return k, true
 		}
 	}
@@ -42,6 +34,6 @@ func (s *Page) leave(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "/projects#clusters", http.StatusSeeOther)
 		return
 	}
-	change := control.Change{Leave: clusterKey(k), EvenIfLast: true}
-	s.change(w, r, change, "/projects#clusters", func(wrong string) { s.show(w, "leave", wrong, k) })
+	change := control.Change{Leave: k.Key(), EvenIfLast: true}
+	s.change(w, r, change, "/projects#clusters", func(w http.ResponseWriter, _ *http.Request, wrong string) { s.show(w, "leave", wrong, k) })
 }

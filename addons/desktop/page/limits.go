@@ -161,7 +161,7 @@ func (s *Page) limits(w http.ResponseWriter, r *http.Request) {
 	if sent := r.PostForm["notices"]; len(sent) > 0 {
 		c.Notices = new(slices.Contains(sent, "yes"))
 	}
-	s.change(w, r, c, "/limits?saved", func(wrong string) { s.settings(w, wrong, c.Set, false) })
+	s.change(w, r, c, "/limits?saved", func(w http.ResponseWriter, _ *http.Request, wrong string) { s.settings(w, wrong, c.Set, false) })
 }
 
 func label(preset string) string { return strings.ToUpper(preset[:1]) + preset[1:] }

@@ -75,8 +75,7 @@ func (s *Page) Serve(ctx context.Context, listener net.Listener) error {
 		Handler: s, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 		ConnContext: withPeer, ErrorLog: slog.NewLogLogger(s.Logger.Handler(), slog.LevelDebug),
 	}
-	stopped := context.AfterFunc(ctx, func() { _ = server.Close() })
-	defer stopped()
+	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	if err := server.Serve(netutil.LimitListener(listener, maxConnections)); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
@@ -86,7 +85,7 @@ func (s *Page) Serve(ctx context.Context, listener net.Listener) error {
 func New(c Config) (*Page, error) {
 	pages, err := web.Parse(templates, template.FuncMap{
 		"clock": clock, "day": day, "span": control.SecondsText, "label": label, "unpinned": steer.Unpinned, "teamPage": teamPage,
-		"command": func(here string) string { return commands[here] }, "clusterKey": clusterKey, "chooseFrom": chooseFrom,
+		"command": func(here string) string { return commands[here] }, "clusterKey": control.Cluster.Key, "chooseFrom": chooseFrom,
 	})
 	if err != nil {
 		return nil, err
@@ -98,8 +97,8 @@ func New(c Config) (*Page, error) {
 	}
 	s.mux.Handle("GET /assets/", http.StripPrefix("/assets/", http.FileServerFS(web.Assets())))
 	s.mux.Handle("GET /own/", http.StripPrefix("/own/", http.FileServerFS(own)))
-	s.mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { s.now(w, r, "") })
-	s.mux.HandleFunc("GET /projects", func(w http.ResponseWriter, r *http.Request) { s.projects(w, r, "") })
+	s.mux.Handle("GET /{$}", view(s.now))
+	s.mux.Handle("GET /projects", view(s.projects))
 	s.mux.HandleFunc("GET /limits", func(w http.ResponseWriter, r *http.Request) {
 		s.settings(w, "", nil, r.URL.Query().Has("saved"))
 	})
@@ -110,7 +109,7 @@ func New(c Config) (*Page, error) {
 	s.mux.HandleFunc("GET /log", func(w http.ResponseWriter, r *http.Request) {
 		s.show(w, "log", "", logData{s.Machine.Log(), s.Diagnostics(), s.isolation(r.Context())})
 	})
-	s.mux.HandleFunc("GET /partners", func(w http.ResponseWriter, r *http.Request) { s.partners(w, r, "") })
+	s.mux.Handle("GET /partners", view(s.partners))
 	s.mux.HandleFunc("POST /partners", s.choosePartners)
 	s.mux.HandleFunc("GET /browse", func(w http.ResponseWriter, _ *http.Request) { s.show(w, "browse", "", browseData{}) })
 	s.mux.HandleFunc("POST /browse", s.browse)
@@ -125,12 +124,12 @@ func New(c Config) (*Page, error) {
 	s.mux.HandleFunc("POST /profile", s.profile)
 	s.mux.HandleFunc("POST /pause", s.pause)
 	for path, c := range map[string]control.Change{"/resume": {Paused: new(false), Finishing: new(false)}, "/finish": {Finishing: new(true)}} {
-		s.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) { s.change(w, r, c, "/", s.stay(w, r)) })
+		s.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) { s.change(w, r, c, "/", s.now) })
 	}
 	s.mux.HandleFunc("POST /project", s.sameClusters(s.project))
 	s.mux.HandleFunc("POST /native", s.sameClusters(s.native))
 	s.mux.HandleFunc("POST /preset", func(w http.ResponseWriter, r *http.Request) {
-		s.change(w, r, control.Change{Preset: r.PostFormValue("preset")}, "/limits", func(wrong string) {
+		s.change(w, r, control.Change{Preset: r.PostFormValue("preset")}, "/limits", func(w http.ResponseWriter, _ *http.Request, wrong string) {
 			s.settings(w, wrong, nil, false)
 		})
 	})

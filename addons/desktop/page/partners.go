@@ -67,5 +67,5 @@ func (s *Page) choosePartners(w http.ResponseWriter, r *http.Request) {
 	if turn != "" {
 		c.Partners = new(turn == "on")
 	}
-	s.change(w, r, c, "/partners", func(wrong string) { s.partners(w, r, wrong) })
+	s.change(w, r, c, "/partners", s.partners)
 }

@@ -76,16 +76,18 @@ func energyOf(days []diary.Day) (d energyData) {
 	return d
 }
 
-func (s *Page) change(w http.ResponseWriter, r *http.Request, c control.Change, back string, refused func(wrong string)) {
+// view shows a page, along with the reason why a change was refused, if one was.
+type view func(w http.ResponseWriter, r *http.Request, wrong string)
+
+func (v view) ServeHTTP(w http.ResponseWriter, r *http.Request) { v(w, r, "") }
+
+// change applies a change, and sends the browser back to a page.
+func (s *Page) change(w http.ResponseWriter, r *http.Request, c control.Change, back string, refused view) {
 	if err := s.Machine.Change(r.Context(), c); err != nil {
-		refused(err.Error())
+		refused(w, r, err.Error())
 		return
 	}
 	http.Redirect(w, r, back, http.StatusSeeOther)
-}
-
-func (s *Page) stay(w http.ResponseWriter, r *http.Request) func(string) {
-	return func(wrong string) { s.now(w, r, wrong) }
 }
 
 func (s *Page) pause(w http.ResponseWriter, r *http.Request) {
@@ -93,43 +95,38 @@ func (s *Page) pause(w http.ResponseWriter, r *http.Request) {
 	if text := r.PostFormValue("for"); text != "" {
 		d, err := quantity.Duration(text)
 		if err != nil || d <= 0 {
-			s.stay(w, r)("Enter a duration for the pause, such as 1h.")
+			s.now(w, r, "Enter a duration for the pause, such as 1h.")
 			return
 		}
 		c.PausedUntil = new(time.Now().Add(d).UTC().Truncate(time.Second))
 	}
-	s.change(w, r, c, "/", s.stay(w, r))
+	s.change(w, r, c, "/", s.now)
 }
 
 func (s *Page) project(w http.ResponseWriter, r *http.Request) {
-	c := control.Change{}
-	if name := r.PostFormValue("allow"); name != "" {
-		c.Allow = []string{name}
-	}
-	if name := r.PostFormValue("deny"); name != "" {
-		c.Deny = []string{name}
-	}
-	refused := func(wrong string) { s.projects(w, r, wrong) }
+	c := control.Change{Allow: posted(r, "allow"), Deny: posted(r, "deny")}
 	if name := r.PostFormValue("weigh"); name != "" {
 		weight, err := strconv.Atoi(cmp.Or(r.PostFormValue("weight"), "0")) // nothing: none of its own
 		if err != nil {
-			refused("The weight must be a whole number, such as 3.")
+			s.projects(w, r, "The weight must be a whole number, such as 3.")
 			return
 		}
 		c.Weights = map[string]int{name: weight}
 	}
-	s.change(w, r, c, "/projects", refused)
+	s.change(w, r, c, "/projects", s.projects)
 }
 
 // native grants or withdraws consent to a project's native programs. It ignores the URL's query, so a link grants
 // nothing (V2).
 func (s *Page) native(w http.ResponseWriter, r *http.Request) {
-	c := control.Change{}
-	if name := r.PostFormValue("allow"); name != "" {
-		c.AllowNative = []string{name}
+	c := control.Change{AllowNative: posted(r, "allow"), DenyNative: posted(r, "deny")}
+	s.change(w, r, c, "/projects#native", s.projects)
+}
+
+// posted returns the first value of a form field as a list, which is empty if the value is.
+func posted(r *http.Request, field string) []string {
+	if value := r.PostFormValue(field); value != "" {
+		return []string{value}
 	}
-	if name := r.PostFormValue("deny"); name != "" {
-		c.DenyNative = []string{name}
-	}
-	s.change(w, r, c, "/projects#native", func(wrong string) { s.projects(w, r, wrong) })
+	return nil
 }

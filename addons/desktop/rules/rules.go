@@ -286,14 +286,12 @@ var newerSettings = map[string]struct{ off, example string }{
 	"keep_awake": {"no", "keep_awake: yes"},
 }
 
-func entries(r *plan.Rules) (all []entry) {
-	add := func(name, value, about string, items ...item) {
-		all = append(all, entry{name: name, value: value, about: about, items: items})
+func entries(r *plan.Rules) []entry {
+	all := []entry{
+		{name: "projects", value: allowedText(&r.Projects), about: "projects allowed on this machine; all: every project", items: named(r.Allow)},
+		{name: "native", value: "[" + strings.Join(r.Native, ", ") + "]", about: "allowed projects that may also run native programs", items: named(r.Native)},
+		{name: "weights", value: weightsText(r.Weights), about: "each project's relative share of the work; equal by default", items: weighed(r.Weights), none: "{}", example: weightsExample},
 	}
-	add("projects", allowedText(&r.Projects), "projects allowed on this machine; all: every project", named(r.Allow)...)
-	add("native", "["+strings.Join(r.Native, ", ")+"]", "allowed projects that may also run native programs", named(r.Native)...)
-	add("weights", weightsText(r.Weights), "each project's relative share of the work; equal by default", weighed(r.Weights)...)
-	all[len(all)-1].example, all[len(all)-1].none = weightsExample, "{}"
 	for _, s := range settings.Of(r) {
 		var items []item
 		if s.List && s.Value != "" {
@@ -307,25 +305,23 @@ func entries(r *plan.Rules) (all []entry) {
 		if isNewer && s.Value == newer.off {
 			s.Value = ""
 		}
-		add(s.Name, s.Value, s.About, items...)
-		all[len(all)-1].example = newer.example
+		all = append(all, entry{name: s.Name, value: s.Value, about: s.About, items: items, example: newer.example})
 	}
 	pause := strconv.FormatBool(r.Paused)
 	if r.Paused && !r.PausedUntil.IsZero() {
 		pause = r.PausedUntil.UTC().Format(time.RFC3339)
 	}
-	add("paused", pause, "true or an end time: no tasks run")
-	add("finishing", strconv.FormatBool(r.Finishing), "true: finish the current tasks and accept no new ones")
 	weight, clusters := clusterTexts(r)
-	add("weight", weight, "relative share of the first cluster, whose projects are above; 0: you left it")
-	all[len(all)-1].none = "1"
 	list := ""
 	for _, c := range clusters {
 		list += "\n  - " + c.text
 	}
-	add("clusters", list, "additional clusters, each with its allowed projects", clusters...)
-	all[len(all)-1].none = "[]"
-	return append(all, partnerEntries(&r.Partners)...)
+	return slices.Concat(all, []entry{
+		{name: "paused", value: pause, about: "true or an end time: no tasks run"},
+		{name: "finishing", value: strconv.FormatBool(r.Finishing), about: "true: finish the current tasks and accept no new ones"},
+		{name: "weight", value: weight, about: "relative share of the first cluster, whose projects are above; 0: you left it", none: "1"},
+		{name: "clusters", value: list, about: "additional clusters, each with its allowed projects", items: clusters, none: "[]"},
+	}, partnerEntries(&r.Partners))
 }
 
 const weightsExample = "weights: {rare-proteins: 3}"

@@ -9,8 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-
-	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 // path returns where launchd looks for the property list.
@@ -59,10 +57,7 @@ func (u *Unit) stop(ctx context.Context) error {
 
 // register writes the property list and starts the service.
 func (u *Unit) register(ctx context.Context) error {
-	if err := os.MkdirAll(filepath.Dir(u.Path), 0o755); err != nil {
-		return err
-	}
-	if err := fsutil.Save(u.Path, []byte(u.Text()), 0o644); err != nil {
+	if err := u.write(); err != nil {
 		return err
 	}
 	return u.start(ctx)

@@ -55,10 +55,7 @@ func (u *Unit) checkManager(ctx context.Context) error {
 
 // register writes the unit file, then enables and starts the service. On failure it removes the service again.
 func (u *Unit) register(ctx context.Context) error {
-	if err := os.MkdirAll(filepath.Dir(u.Path), 0o755); err != nil {
-		return err
-	}
-	if err := fsutil.Save(u.Path, []byte(u.Text()), 0o644); err != nil {
+	if err := u.write(); err != nil {
 		return err
 	}
 	err := u.systemctl(ctx, "daemon-reload")

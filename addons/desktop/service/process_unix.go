@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -37,12 +38,6 @@ func (u *Unit) mentions(text string) bool {
 // Elevated returns false: only Windows gives a user two sets of rights.
 func Elevated() bool { return false }
 
-// IsForeign reports whether a directory belongs to another user, such as the system-wide service's.
-func IsForeign(dir string) bool {
-	var owner syscall.Stat_t
-	return syscall.Stat(dir, &owner) == nil && int(owner.Uid) != os.Getuid()
-}
-
 // AsOwnerOf returns a command that runs this program as the owner of a directory. It returns nil unless the caller is
 // root on Linux, and the directory belongs to another user.
 func AsOwnerOf(ctx context.Context, dir string, args ...string) *exec.Cmd {
@@ -54,4 +49,12 @@ func AsOwnerOf(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	cmd.Dir, cmd.Env, cmd.WaitDelay = "/", []string{"HOME=" + dir}, time.Second
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: &syscall.Credential{Uid: owner.Uid, Gid: owner.Gid}}
 	return cmd
+}
+
+// write saves the definition where the service manager looks for it.
+func (u *Unit) write() error {
+	if err := os.MkdirAll(filepath.Dir(u.Path), 0o755); err != nil {
+		return err
+	}
+	return fsutil.Save(u.Path, []byte(u.Text()), 0o644)
 }

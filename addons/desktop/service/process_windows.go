@@ -10,8 +10,5 @@ import (
 // Elevated reports whether this process was started with "Run as administrator". A client inherits those rights.
 func Elevated() bool { return windows.GetCurrentProcessToken().IsElevated() }
 
-// IsForeign returns false: the owners of directories are not checked on Windows.
-func IsForeign(string) bool { return false }
-
 // AsOwnerOf returns nil: only root on Linux can run a command as another user.
 func AsOwnerOf(context.Context, string, ...string) *exec.Cmd { return nil }

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"time"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/startup"
 	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
 	"github.com/sheafgrid/sheaf/addons/desktop/update"
@@ -36,7 +36,7 @@ func (u *Unit) Start(ctx context.Context) error {
 
 // StartInBackground saves the rules, starts this program as a supervised client, and waits for it to answer.
 func StartInBackground(ctx context.Context, data string, args []string, ownRules RulesFunc) error {
-	if IsForeign(data) {
+	if manage.IsForeign(data) {
 		return fmt.Errorf("%s belongs to another user; run this command as that user", data)
 	}
 	program, err := os.Executable()
@@ -61,9 +61,7 @@ func StartInBackground(ctx context.Context, data string, args []string, ownRules
 // Stop stops the client in a data directory, however it was started, and reports whether it was running.
 func Stop(ctx context.Context, data string) (wasRunning bool, err error) {
 	if u := Of(data); u != nil {
-		asking, cancel := context.WithTimeout(ctx, 5*time.Second)
-		defer cancel()
-		_, silent := control.Ask(asking, data, nil)
+		silent := supervise.Ping(ctx, data)
 		if errors.Is(silent, control.ErrForeign) {
 			return true, fmt.Errorf("%w. Try: %s", control.ErrForeign, u.Command("stop"))
 		}

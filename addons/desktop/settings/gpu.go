@@ -30,8 +30,8 @@ var cardFields = []field{
 			return nil
 		},
 	},
-	choice("gpu_in_use", "yes or no: whether to use the GPU while the machine is in use", func(r *plan.Rules) *bool { return &r.When.Card.InUse }),
-	choice("gpu_on_battery", "yes or no: whether to use the GPU on battery", func(r *plan.Rules) *bool { return &r.When.Card.OnBattery }),
+	choice("gpu_in_use", "yes or no: whether to use the GPU while the machine is in use", yesOrAny, func(r *plan.Rules) *bool { return &r.When.Card.InUse }),
+	choice("gpu_on_battery", "yes or no: whether to use the GPU on battery", yesOrAny, func(r *plan.Rules) *bool { return &r.When.Card.OnBattery }),
 	{
 		"gpu_celsius", "GPU temperature at which tasks fall back to the CPU",
 		func(r *plan.Rules) string {
@@ -57,9 +57,9 @@ var cardFields = []field{
 	},
 }
 
-func choice(name, about string, of func(r *plan.Rules) *bool) field {
+func choice(name, about string, parse func(string) (yes, known bool), of func(r *plan.Rules) *bool) field {
 	return field{name, about, func(r *plan.Rules) string { return yesOrNo(*of(r)) }, func(r *plan.Rules, v string) error {
-		yes, known := yesOrAny(v)
+		yes, known := parse(v)
 		if !known {
 			return errors.New("expected yes or no")
 		}

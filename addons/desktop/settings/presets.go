@@ -26,10 +26,7 @@ func Preset(r *plan.Rules, name string, m *plan.Machine) (without plan.Sense, er
 		cores = max(1, m.Cores/4)
 		when = plan.Conditions{HeedUser: true, Battery: plan.OnlyMains, Load: 25, Heat: 75}
 	case "standard":
-		when = plan.Conditions{HeedUser: cores > 1, Battery: plan.OnlyMains, Load: plan.AllLoad, Heat: 90}
-		if when.HeedUser {
-			when.CoresInUse = cores / 2
-		}
+		when = plan.Conditions{HeedUser: cores > 1, CoresInUse: cores / 2, Battery: plan.OnlyMains, Load: plan.AllLoad, Heat: 90}
 	case "max": // a machine that is there to compute
 		cores = max(1, m.Cores)
 		when = plan.Conditions{Battery: plan.OnlyMains}

@@ -141,18 +141,7 @@ var taskFields = []field{
 			return nil
 		},
 	},
-	{
-		"keep_awake", "yes or no: whether to prevent sleep while computing on mains power",
-		func(r *plan.Rules) string { return yesOrNo(r.KeepAwake) },
-		func(r *plan.Rules, v string) error {
-			yes, known := quantity.Yes(v)
-			if !known {
-				return errors.New("expected yes or no")
-			}
-			r.KeepAwake = yes
-			return nil
-		},
-	},
+	choice("keep_awake", "yes or no: whether to prevent sleep while computing on mains power", quantity.Yes, func(r *plan.Rules) *bool { return &r.KeepAwake }),
 	{
 		"metered", "yes or no: whether to use metered networks",
 		func(r *plan.Rules) string { return yesOrNo(!r.When.Unmetered) },

@@ -237,8 +237,8 @@ func (c *Client) Run(ctx context.Context) error {
 			running--
 			c.at.Lock()
 			e.of.owed = e.of.part.Owed()
-			e.of.part.Leave()
-			e.of.part, e.of.over = nil, e.err == nil
+			e.of.park()
+			e.of.over = e.err == nil
 			e.of.copied = errors.Is(e.err, client.ErrCopied) && !e.of.anew
 			if e.err != nil && !e.of.copied {
 				c.fail(e.of, e.err)
@@ -306,8 +306,7 @@ func (c *Client) address(k *cluster) string {
 	if len(urls) == 0 {
 		return control.First
 	}
-	first := plan.Cluster{URL: urls[0]}
-	return first.Name()
+	return plan.AddressOf(urls[0])
 }
 
 func (c *Client) apply(r plan.Rules) (revisions map[*client.Agent]uint64, err error) {

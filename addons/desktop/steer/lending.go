@@ -237,8 +237,7 @@ func (p *partner) describe(v *control.Partner) (tasks []control.Task) {
 	v.Site, v.Totals, v.Offline = pageOf(s.Members, "/"), s.Totals, s.Failure != nil
 	v.Unapproved = p.wanted && !s.Rules.AllowAll && (s.Reason.Code == plan.CodeNoProject || s.PassedBy == task.ReasonNotAllowed)
 	for _, t := range s.Tasks {
-		view := taskOf(&t)
-		view.Project, view.Page = control.Full(t.Project, p.name), pageOf(s.Members, "/jobs/"+t.Job.String())
+		view := taskOf(&t, p.name, s.Members)
 		if view.Runs {
 			v.Runs++
 		}
@@ -276,15 +275,12 @@ func (c *Client) addPartners(out *control.Status, had map[task.ClusterID]time.Du
 	if out.Code == plan.CodeNoWork && slices.ContainsFunc(tasks, func(t control.Task) bool { return t.Code == plan.CodeCrowded }) {
 		out.Code, out.Text = plan.CodeCrowded, crowdedText
 	}
-	add := func(n client.Counts) {
-		out.Computed, out.Failed, out.Accepted = out.Computed+n.Computed, out.Failed+n.Failed, out.Accepted+n.Acknowledged
-	}
 	c.at.Lock()
 	defer c.at.Unlock()
-	add(c.lending.counts)
+	addCounts(out, c.lending.counts)
 	for _, p := range c.lending.all {
 		if p.agent != nil {
-			add(p.agent.Status().Counts)
+			addCounts(out, p.agent.Status().Counts)
 		}
 	}
 }

@@ -44,17 +44,11 @@ func (c *Client) knownAddresses(id task.ClusterID) (urls []string, err error) {
 		}
 	}
 	dir := filepath.Join(c.Config.Dir, Folder, id.String())
-	if !fsutil.Exists(journalFile(dir)) {
-		return nil, nil
+	stored, err := storedState(dir)
+	urls = client.URLs(stored.Members)
+	if stored.Choice.URL != "" {
+		urls = slices.Insert(urls, 0, stored.Choice.URL)
 	}
-	err = withJournal(dir, func(j *journal.Journal) error {
-		stored, err := j.State()
-		urls = client.URLs(stored.Members)
-		if stored.Choice.URL != "" {
-			urls = slices.Insert(urls, 0, stored.Choice.URL)
-		}
-		return err
-	})
 	return urls, err
 }
 

@@ -28,15 +28,9 @@ func (c *Client) openOrWait() error {
 	if err := errors.Join(c.Config.Validate(), c.lock()); err != nil {
 		return errors.Join(err, c.release())
 	}
-	var stored journal.State
-	if fsutil.Exists(journalFile(c.Config.Dir)) {
-		err := withJournal(c.Config.Dir, func(j *journal.Journal) (err error) {
-			stored, err = j.State()
-			return err
-		})
-		if err != nil {
-			return errors.Join(err, c.release())
-		}
+	stored, err := storedState(c.Config.Dir)
+	if err != nil {
+		return errors.Join(err, c.release())
 	}
 	if len(stored.Members) == 0 {
 		return nil
@@ -125,4 +119,15 @@ func withJournal(dir string, use func(*journal.Journal) error) error {
 		return err
 	}
 	return errors.Join(use(j), j.Close())
+}
+
+// storedState reads a journal without creating it.
+func storedState(dir string) (stored journal.State, err error) {
+	if fsutil.Exists(journalFile(dir)) {
+		err = withJournal(dir, func(j *journal.Journal) error {
+			stored, err = j.State()
+			return err
+		})
+	}
+	return stored, err
 }

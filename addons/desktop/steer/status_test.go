@@ -12,11 +12,11 @@ import (
 // TestWhoMakesWayDoesNotRun: a task that stands still for other programs is not said to be computed.
 func TestWhoMakesWayDoesNotRun(t *testing.T) {
 	runs := client.TaskStatus{Stage: plan.StageRunning, Reason: plan.Reason{Code: plan.CodeComputing}}
-	if v := taskOf(&runs); !v.Runs || v.Code != plan.CodeComputing {
+	if v := taskOf(&runs, "", nil); !v.Runs || v.Code != plan.CodeComputing {
 		t.Errorf("a task that runs: %+v", v)
 	}
 	runs.Crowded = true
-	if v := taskOf(&runs); v.Runs || v.Code != plan.CodeCrowded || v.Text == "" {
+	if v := taskOf(&runs, "", nil); v.Runs || v.Code != plan.CodeCrowded || v.Text == "" {
 		t.Errorf("a task that makes way: %+v", v)
 	}
 	waits := control.Cluster{Name: "b", Code: plan.CodeElsewhere, Text: "The machine computes for another cluster now."}
@@ -26,7 +26,7 @@ func TestWhoMakesWayDoesNotRun(t *testing.T) {
 }
 
 func TestCompilingTaskSaysSo(t *testing.T) {
-	v := taskOf(&client.TaskStatus{Subject: client.Subject{App: "python"}, Stage: plan.StageRunning, Compiling: true})
+	v := taskOf(&client.TaskStatus{Subject: client.Subject{App: "python"}, Stage: plan.StageRunning, Compiling: true}, "", nil)
 	if !v.Runs || !v.Compiling || !strings.HasPrefix(v.Text, "Compiling python") {
 		t.Errorf("got %+v", v)
 	}

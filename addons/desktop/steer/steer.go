@@ -26,6 +26,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -73,36 +74,27 @@ func (c *Client) Login(uid int) string {
 }
 
 func View(r plan.Rules, m *plan.Machine) control.Rules {
-	projects, native, weights := append([]string{}, r.Allow...), slices.Clone(r.Native), maps.Clone(r.Weights)
+	v := control.Rules{
+		All: r.AllowAll, Projects: append([]string{}, r.Allow...), Native: slices.Clone(r.Native), Weights: maps.Clone(r.Weights),
+		Settings: settings.Of(&r), Unfelt: (plan.AllSenses &^ m.Senses.Known).String(), Missing: r.When.Missing(m.Senses.Known).String(),
+		Paused: r.Paused, Finishing: r.Finishing, Partners: r.Partners.On,
+	}
 	for _, c := range r.Clusters {
 		if c.AllowAll {
-			projects = append(projects, control.Full(control.All, c.Name()))
+			v.Projects = control.AppendFull(v.Projects, c.Name(), control.All)
 		}
-		for _, p := range c.Allow {
-			projects = append(projects, control.Full(p, c.Name()))
-		}
-		for _, p := range c.Native {
-			native = append(native, control.Full(p, c.Name()))
-		}
+		v.Projects = control.AppendFull(v.Projects, c.Name(), c.Allow...)
+		v.Native = control.AppendFull(v.Native, c.Name(), c.Native...)
 		for p, w := range c.Weights {
-			if weights == nil {
-				weights = map[string]int{}
+			if v.Weights == nil {
+				v.Weights = map[string]int{}
 			}
-			weights[control.Full(p, c.Name())] = w
+			v.Weights[control.Full(p, c.Name())] = w
 		}
 	}
-	v := control.Rules{
-		All: r.AllowAll, Projects: projects, Native: native, Weights: weights, Settings: settings.Of(&r), Unfelt: (plan.AllSenses &^ m.Senses.Known).String(),
-		Paused: r.Paused, Finishing: r.Finishing, Missing: r.When.Missing(m.Senses.Known).String(),
-	}
-	v.Partners = r.Partners.On
 	for _, choice := range r.Partners.Choices {
-		for _, p := range choice.Allow {
-			v.Projects = append(v.Projects, control.Full(p, choice.Address))
-		}
-		for _, p := range choice.Deny {
-			v.Denied = append(v.Denied, control.Full(p, choice.Address))
-		}
+		v.Projects = control.AppendFull(v.Projects, choice.Address, choice.Allow...)
+		v.Denied = control.AppendFull(v.Denied, choice.Address, choice.Deny...)
 	}
 	for _, name := range settings.Presets {
 		p := r
@@ -240,8 +232,8 @@ func (c *Client) Status() control.Status {
 		if s.CacheFailure != nil {
 			out.CacheFailure = s.CacheFailure.Error()
 		}
-		if now := time.Now(); rules.When.Card.Allowed && m.runs && !s.Rules.Left {
-			out.Card = describeCard(s.Card, now)
+		if rules.When.Card.Allowed && m.runs && !s.Rules.Left {
+			out.Card = describeCard(s.Card, time.Now())
 		}
 		k := control.Cluster{Name: m.address, ID: cmp.Or(m.id, s.Cluster), First: m.id.IsZero(), Weight: rules.WeightOf(m.id), Seconds: had[m.id].Seconds(), Code: s.Reason.Code, Text: s.Reason.Text, Site: pageOf(s.Members, "/")}
 		k.Members, k.Totals = client.URLs(s.Members), s.Totals
@@ -257,8 +249,7 @@ func (c *Client) Status() control.Status {
 		}
 		crowded, compiling := false, ""
 		for _, t := range s.Tasks {
-			v := taskOf(&t)
-			v.Project, v.Page = control.Full(t.Project, m.name), pageOf(s.Members, "/jobs/"+t.Job.String())
+			v := taskOf(&t, m.name, s.Members)
 			if v.Runs {
 				k.Runs++
 			}
@@ -275,9 +266,7 @@ func (c *Client) Status() control.Status {
 		out.Members = append(out.Members, k.Members...)
 		out.Clusters = append(out.Clusters, k)
 		total += k.Seconds
-		out.Computed += s.Counts.Computed
-		out.Failed += s.Counts.Failed
-		out.Accepted += s.Counts.Acknowledged
+		addCounts(&out, s.Counts)
 	}
 	c.addPartners(&out, had)
 	if setup {
@@ -316,8 +305,9 @@ func busy(why plan.Code, sinceResult time.Duration) bool {
 const crowdedText = "Other programs are using all CPU cores. Tasks resume as soon as a core is free."
 
 // taskOf is a task as its owner sees it. One that makes way for other programs does not run.
-func taskOf(t *client.TaskStatus) control.Task {
+func taskOf(t *client.TaskStatus, cluster string, members []protocol.Member) control.Task {
 	v := control.Task{
+		Project: control.Full(t.Project, cluster), Page: pageOf(members, "/jobs/"+t.Job.String()),
 		App: t.App, Job: t.Job, JobName: t.JobName, About: t.Description, Level: t.Level, Index: t.Index, Runs: t.Stage == plan.StageRunning,
 		Code: t.Reason.Code, Text: t.Reason.Text, Seconds: t.Running.Seconds(), Done: t.Done, Deadline: t.Deadline,
 	}
@@ -363,4 +353,10 @@ func together(all []control.Cluster) (plan.Code, string) {
 		return plan.CodeComputing, fmt.Sprintf("Computing %d tasks: %s.", tasks, strings.Join(computes, ", "))
 	}
 	return all[0].Code, strings.Join(each, " ")
+}
+
+func addCounts(s *control.Status, n client.Counts) {
+	s.Computed += n.Computed
+	s.Failed += n.Failed
+	s.Accepted += n.Acknowledged
 }

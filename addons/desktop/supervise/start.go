@@ -154,10 +154,7 @@ func stuck(dir, lock string) error {
 // Alive reports whether a client is running, starting or testing an update. It does not test the client's lock, because
 // that could make a starting client fail.
 func Alive(ctx context.Context, dir string) bool {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	_, err := control.Ask(ctx, dir, nil)
-	return !errors.Is(err, control.ErrNotRunning) || Active(dir) && Failure(dir) == nil
+	return !errors.Is(Ping(ctx, dir), control.ErrNotRunning) || Active(dir) && Failure(dir) == nil
 }
 
 // Starting lets Stop find a client that has no lock yet, by standing in for its supervisor. Stop cancels the returned
@@ -180,12 +177,12 @@ func Starting(ctx context.Context, dir string) (_ context.Context, started func(
 	})
 }
 
-// answers reports whether a client is running in dir.
-func answers(ctx context.Context, dir string) bool {
+// Ping returns nil if the client in dir answers within a few seconds.
+func Ping(ctx context.Context, dir string) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	_, err := control.Ask(ctx, dir, nil)
-	return err == nil
+	return err
 }
 
 // held reports whether some process holds a lock in the data directory.

@@ -98,7 +98,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	defer stop()
 	for delay := time.Duration(0); ctx.Err() == nil; {
 		discard(s.Dir, failureName)
-		if answers(ctx, s.Dir) {
+		if Ping(ctx, s.Dir) == nil {
 			waitWhile(ctx, time.Second, func() bool { return held(s.Dir, clientLock) })
 			return nil
 		}
