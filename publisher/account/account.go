@@ -102,8 +102,10 @@ func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.
 	if err := plan.Consent(nil); err != nil {
 		return task.JobID{}, err
 	}
-	if err := a.checkKnown(ctx, plan); err != nil {
-		return task.JobID{}, err
+	if plan.Spec.Stdin != "" || plan.Spec.Image != nil || plan.Keep != 0 {
+		if err := a.requireMeter(ctx, wasm.FolderMeter, "the stdin, image and keep settings yet"); err != nil {
+			return task.JobID{}, err
+		}
 	}
 	if err := a.provide(ctx, plan.Project, &plan.Blobs, plan.Versions, plan.NeedsSetup(), say, &plan.Spec); err != nil {
 		return task.JobID{}, err
@@ -146,13 +148,7 @@ func JobsOf(chain *task.Chain) (jobs []*task.JobSpec) {
 // provide adapts jobs to what the cluster supports, creates their project, uploads their files, and publishes their
 // programs. The jobs get the meters that MeterFor chooses.
 func (a *Account) provide(ctx context.Context, project string, blobs *[]publisher.Blob, versions []publisher.Version, needsSetup bool, say sayFunc, jobs ...*task.JobSpec) error {
-	if err := a.checkSites(ctx, jobs...); err != nil {
-		return err
-	}
-	if err := a.fitImages(ctx, blobs, versions, say, jobs...); err != nil {
-		return err
-	}
-	if err := a.fitSetup(ctx, needsSetup, say, jobs...); err != nil {
+	if err := a.fit(ctx, blobs, versions, needsSetup, say, jobs); err != nil {
 		return err
 	}
 	if notice := a.ClosingNotice(ctx); notice != "" {

@@ -17,7 +17,7 @@ import (
 // the same volunteers. It tells say when it does.
 func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Version, say sayFunc) (uint16, error) {
 	if wasm.Large(v.Meter) {
-		return v.Meter, a.checkLarge(ctx)
+		return v.Meter, a.requireMeter(ctx, wasm.FolderLargeMeter, "programs over 32 MiB yet, such as Python with pandas")
 	}
 	if v.Asked || wasm.ContractOf(v.Meter) != wasm.W2 {
 		return v.Meter, nil
@@ -43,72 +43,52 @@ func (a *Account) MeterFor(ctx context.Context, project string, v publisher.Vers
 	return v.Meter, nil
 }
 
-func (a *Account) checkLarge(ctx context.Context) error {
-	cluster, err := a.View(ctx)
-	if err != nil || cluster.NewestMeter >= wasm.FolderLargeMeter {
+// requireMeter refuses a cluster that is too old for a meter. lacks completes "the cluster does not support".
+func (a *Account) requireMeter(ctx context.Context, meter uint16, lacks string) error {
+	if cluster, err := a.View(ctx); err != nil || cluster.NewestMeter >= meter {
 		return err
 	}
-	return errors.New("the cluster does not support programs over 32 MiB yet, such as Python with pandas; ask its operator to upgrade it, or use sheaf job run")
+	return fmt.Errorf("the cluster does not support %s; ask its operator to upgrade it, or use sheaf job run", lacks)
 }
 
-// checkKnown refuses a job that the cluster is too old for, before its files are uploaded.
-func (a *Account) checkKnown(ctx context.Context, plan *publisher.Plan) error {
-	if plan.Spec.Stdin == "" && plan.Spec.Image == nil && plan.Keep == 0 {
-		return nil
+// fit handles a cluster that is too old for trusted sites, version 2 of images, or task.Setup. If the jobs can do without
+// these, it changes them to what an older Sheaf would have submitted. Otherwise it refuses them.
+func (a *Account) fit(ctx context.Context, blobs *[]publisher.Blob, versions []publisher.Version, needsSetup bool, say sayFunc, jobs []*task.JobSpec) error {
+	images := slices.ContainsFunc(versions, func(v publisher.Version) bool { return task.IsImage2(v.Meter) })
+	var sites, setup bool
+	for _, job := range jobs {
+		sites = sites || job.Check.TrustedSites
+		setup = setup || job.Setup != nil
 	}
-	if cluster, err := a.View(ctx); err != nil || cluster.NewestMeter >= wasm.FolderMeter {
-		return err
-	}
-	return errors.New("the cluster does not support the stdin, image and keep settings yet; ask its operator to upgrade it, or use sheaf job run")
-}
-
-// checkSites refuses jobs that ask for trusted sites if the cluster is too old for them.
-func (a *Account) checkSites(ctx context.Context, jobs ...*task.JobSpec) error {
-	if !slices.ContainsFunc(jobs, func(job *task.JobSpec) bool { return job.Check.TrustedSites }) {
+	if !sites && !images && !setup {
 		return nil
 	}
 	cluster, err := a.View(ctx)
-	if err != nil || cluster.Sites {
+	if err != nil {
 		return err
 	}
-	return errors.New("the cluster does not support trusted sites yet; ask its operator to upgrade it, or submit without --trusted-sites and check.trusted_sites")
-}
-
-// fitSetup handles a cluster that is too old for the jobs' task.Setup. Unless the jobs need it, they are submitted without
-// it, as an older Sheaf would have submitted them.
-func (a *Account) fitSetup(ctx context.Context, needed bool, say sayFunc, jobs ...*task.JobSpec) error {
-	if !slices.ContainsFunc(jobs, func(job *task.JobSpec) bool { return job.Setup != nil }) {
-		return nil
+	if sites && !cluster.Sites {
+		return errors.New("the cluster does not support trusted sites yet; ask its operator to upgrade it, or submit without --trusted-sites and check.trusted_sites")
 	}
-	cluster, err := a.View(ctx)
+	for i := range versions {
+		if task.IsImage2(versions[i].Meter) && !cluster.Image2 {
+			manifest, warning, err := versions[i].FitOldCluster(jobs)
+			if err != nil {
+				return err
+			}
+			say("%s", warning)
+			*blobs = append(*blobs, manifest)
+		}
+	}
 	switch {
-	case err != nil || cluster.Setup:
-		return err
-	case needed:
+	case !setup || cluster.Setup:
+		return nil
+	case needsSetup:
 		return fmt.Errorf("the cluster does not support env, mkdir or more than %d input files yet; ask its operator to upgrade it, or use sheaf job run", task.MaxInputs)
 	}
 	say("This cluster cannot prepare output directories yet, so the script must create them itself.")
 	for _, job := range jobs {
 		job.Setup = nil
-	}
-	return nil
-}
-
-// fitImages handles a cluster that is too old for version 2 of images. It updates a plan in place, or refuses it.
-func (a *Account) fitImages(ctx context.Context, blobs *[]publisher.Blob, versions []publisher.Version, say sayFunc, jobs ...*task.JobSpec) error {
-	for i := range versions {
-		if !task.IsImage2(versions[i].Meter) {
-			continue
-		}
-		if cluster, err := a.View(ctx); err != nil || cluster.Image2 {
-			return err
-		}
-		manifest, warning, err := versions[i].FitOldCluster(jobs)
-		if err != nil {
-			return err
-		}
-		say("%s", warning)
-		*blobs = append(*blobs, manifest)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func TestImagesOnAnOldCluster(t *testing.T) {
 		t.Errorf("got %v, want a refusal", err)
 	}
 	got, want, warned := plan(""), plan(", image_version: 1"), false
-	err = a.fitImages(t.Context(), &got.Blobs, got.Versions, func(string, ...any) { warned = true }, &got.Spec)
+	err = a.fit(t.Context(), &got.Blobs, got.Versions, false, func(string, ...any) { warned = true }, []*task.JobSpec{&got.Spec})
 	if err != nil || !warned || !reflect.DeepEqual(got.Spec, want.Spec) {
 		t.Errorf("got %+v, %v, warned: %t; want %+v with a warning", got.Spec, err, warned, want.Spec)
 	}
