@@ -3,8 +3,13 @@ package tables
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/addons/containers/image"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -13,14 +18,13 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Jobs lets the commands that continue a sweep read and watch a job exactly as sheaf job submit does.
-type Jobs interface {
-	// IsJobFile reports whether a path names job files, rather than a program.
-	IsJobFile(path string) bool
-	// Program returns the job that runs a program without arguments.
-	Program(a *app, path string, script cli.ScriptFlags, environment cli.EnvironmentFlags) (*publisher.JobFile, error)
-	// Watch follows a job until it ends, and prints its outcome.
-	Watch(a *app, s *cli.Session, id task.JobID) error
+// WatchFunc follows a job until it ends, and prints its outcome, as sheaf job watch does.
+type WatchFunc func(a *app, s *cli.Session, id task.JobID) error
+
+// IsJobFile reports whether a path names job files, rather than a program or an image.
+func IsJobFile(path string) bool {
+	ext := strings.ToLower(filepath.Ext(path))
+	return ext == ".yaml" || ext == ".yml" || fsutil.IsDir(path) && !image.Is(path)
 }
 
 // continueFlags are shared by the commands that add a job to a sweep.
@@ -30,8 +34,6 @@ type continueFlags struct {
 	cli.LimitFlags
 	cli.YesFlag
 	cli.ResultFlags
-
-	jobs Jobs
 }
 
 // sweep reads the sweep that the named job belongs to.
@@ -100,7 +102,7 @@ func (f *continueFlags) planJob(a *app, file *publisher.JobFile) (*publisher.Pla
 }
 
 // submit adds jobs to a sweep, whose project and retention period they inherit. what is the noun for their tasks.
-func (f *continueFlags) submit(a *app, s *cli.Session, sw *sweep, plans []*publisher.Plan, what string, warnings []string) error {
+func (f *continueFlags) submit(a *app, s *cli.Session, sw *sweep, plans []*publisher.Plan, what string, warnings []string, watch WatchFunc) error {
 	for _, warning := range warnings {
 		a.Warn("%s", warning)
 	}
@@ -148,7 +150,7 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *sweep, plans []*publi
 		if !f.Watch {
 			a.Say("%s", id)
 		} else if a.Context.Err() == nil {
-			worst = cmp.Or(f.jobs.Watch(a, s, id), worst)
+			worst = cmp.Or(watch(a, s, id), worst)
 		}
 	}
 	return worst

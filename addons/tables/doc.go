@@ -7,7 +7,7 @@
 //
 // Package publisher/table turns outputs into rows, and package publisher reads fetched directories and plans the jobs
 // that continue a sweep. A cluster's rows come from cluster.Client.ReadTable, which also serves publisher.Backend and
-// draws the publisher's sample. The sheaf command supplies Jobs. The coordinator needs no hook.
+// draws the publisher's sample. The sheaf command supplies a WatchFunc. The coordinator needs no hook.
 //
 // # How it is tested
 //

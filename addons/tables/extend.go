@@ -19,8 +19,7 @@ type ExtendCommand struct {
 	continueFlags
 }
 
-func (c *ExtendCommand) Run(a *app, jobs Jobs) error {
-	c.jobs = jobs
+func (c *ExtendCommand) Run(a *app, watch WatchFunc) error {
 	s, sw, err := c.sweep(a, c.Job)
 	if err != nil {
 		return err
@@ -28,7 +27,7 @@ func (c *ExtendCommand) Run(a *app, jobs Jobs) error {
 	plan := &publisher.Plan{Spec: *sw.Jobs[len(sw.Jobs)-1].Spec} // the latest build and limits
 	var more task.Split
 	var blobs table.Blobs
-	if len(c.Points) == 1 && c.jobs.IsJobFile(c.Points[0]) {
+	if len(c.Points) == 1 && IsJobFile(c.Points[0]) {
 		if plan, err = c.planFile(a, s, c.Points[0], &plan.Spec); err != nil {
 			return err
 		}
@@ -47,7 +46,7 @@ func (c *ExtendCommand) Run(a *app, jobs Jobs) error {
 	if len(next) == 0 {
 		a.Say("The sweep already has all of these points. Nothing was submitted.")
 	}
-	return c.submit(a, s, sw, next, "new task", sw.warnings(plan))
+	return c.submit(a, s, sw, next, "new task", sw.warnings(plan), watch)
 }
 
 // given reads points from the command line, or from the table that it names.

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"os"
 	"slices"
 	"strings"
 
@@ -23,12 +24,11 @@ type RetryCommand struct {
 	continueFlags
 }
 
-func (c *RetryCommand) Run(a *app, jobs Jobs) error {
-	c.jobs = jobs
+func (c *RetryCommand) Run(a *app, watch WatchFunc) error {
 	if (len(c.Package) > 0 || c.Runtime != "") && !cpython.IsScript(c.File) {
 		return terminal.Usagef("--package and --runtime need a script; give the script's path after the job ID")
 	}
-	if c.asksForPackages() && (c.File == "" || c.Upgrade && c.Requirements == "" && !c.jobs.IsJobFile(c.File)) {
+	if c.asksForPackages() && (c.File == "" || c.Upgrade && c.Requirements == "" && !IsJobFile(c.File)) {
 		return terminal.Usagef("to change the packages, give a job file after the job ID, or a script with --requirements")
 	}
 	s, sw, err := c.sweep(a, c.Job)
@@ -58,7 +58,7 @@ func (c *RetryCommand) Run(a *app, jobs Jobs) error {
 	} else if certain && c.File == "" && c.LimitFlags == (cli.LimitFlags{}) {
 		a.Say("A program that exited with an error will fail the same way again. Specify a new build, or different limits such as --memory 1GiB.")
 	}
-	return c.submit(a, s, sw, plans, "failed task", sw.warnings(plans...))
+	return c.submit(a, s, sw, plans, "failed task", sw.warnings(plans...), watch)
 }
 
 // plan returns the plan that replaces an old job.
@@ -66,7 +66,7 @@ func (c *RetryCommand) plan(a *app, s *cli.Session, old *task.JobSpec) (*publish
 	if c.File == "" {
 		return &publisher.Plan{Spec: *old}, nil
 	}
-	if c.jobs.IsJobFile(c.File) {
+	if IsJobFile(c.File) {
 		return c.planFile(a, s, c.File, old)
 	}
 	native := old.Lock() != nil && software.RunsScript(old.Args)
@@ -77,11 +77,15 @@ func (c *RetryCommand) plan(a *app, s *cli.Session, old *task.JobSpec) (*publish
 	if wasScript != (software.Interpreter(c.File) != "") {
 		return nil, terminal.Usagef("cannot retry with %s: switching between a Python script and a compiled program requires a job file", c.File)
 	}
-	file, err := c.jobs.Program(a, c.File, c.ScriptFlags, c.EnvironmentFlags)
-	if err == nil {
-		err = c.keepEnvironment(a, s, file, old)
-	}
+	dir, err := os.Getwd()
 	if err != nil {
+		return nil, err
+	}
+	file, err := publisher.CommandLine{Program: c.File, Packages: c.Package, Runtime: c.Runtime, Requirements: c.Wanted(), Invocation: a.Args}.JobFile(dir)
+	if err != nil {
+		return nil, terminal.WithExit(err, terminal.ExitUsage)
+	}
+	if err := c.keepEnvironment(a, s, file, old); err != nil {
 		return nil, err
 	}
 	file.Limits, file.InheritsInputs = old.Limits, true

@@ -3,12 +3,10 @@ package jobs
 import (
 	"cmp"
 	"os"
-	"path/filepath"
-	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
-	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/software"
@@ -31,16 +29,11 @@ type jobFlags struct {
 	out string // the command's --out, if it has one
 }
 
-func isJobFile(path string) bool {
-	ext := strings.ToLower(filepath.Ext(path))
-	return ext == ".yaml" || ext == ".yml" || fsutil.IsDir(path) && !image.Is(path)
-}
-
 func (f *jobFlags) load(a *app) (chain *publisher.ChainFile, err error) {
 	switch described := len(f.Args)+len(f.Input)+len(f.Package) > 0 || f.Table != "" || f.Stdin != "" || f.Runtime != ""; {
-	case described && isJobFile(f.File):
+	case described && tables.IsJobFile(f.File):
 		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages must be set in that file; to set them on the command line, specify the program instead", f.File)
-	case described || software.Interpreter(f.File) != "" || image.Is(f.File) || (len(f.Env)+len(f.Mkdir) > 0 || f.Wanted().Given()) && !isJobFile(f.File):
+	case described || software.Interpreter(f.File) != "" || image.Is(f.File) || (len(f.Env)+len(f.Mkdir) > 0 || f.Wanted().Given()) && !tables.IsJobFile(f.File):
 		chain = &publisher.ChainFile{Steps: make([]*publisher.JobFile, 1)}
 		chain.Steps[0], err = f.program(a)
 	default:
