@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 func TestFitsWebAssembly(t *testing.T) {
@@ -35,7 +36,7 @@ func TestFitsWebAssembly(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.file), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		spec, err := environments.Sources{File: file}.Read(t.Context())
+		spec, err := environments.RequirementsOf(t.Context(), &software.Job{Path: software.CommandLine, Requirements: software.Requirements{File: file}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,38 +17,30 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
-
-// Options configures Build.
-type Options struct {
-	Python   string                             // a minor version, or ""
-	Prefer   []string                           // NAME==VERSION
-	Upgrade  bool                               // ignore the versions that were chosen last time
-	Progress func(step string, done, total int) // total is 0 for a step that cannot be counted; may be nil
-}
 
 // Environment is an image and the packages in it.
 type Environment struct {
 	*layers.Image
 	Lock  *lock.Lock
 	Notes []string // for the user
-
-	named []string // the packages that the requirements list
 }
 
-// Build resolves and builds an environment, or finds it in the user's cache.
-func Build(ctx context.Context, spec *requirements.Spec, o Options) (*Environment, error) {
+// Build resolves and builds an environment, or finds it in the user's cache. Of r, it uses only the preferences for
+// versions. tell may be nil; its total is 0 for a step that cannot be counted.
+func Build(ctx context.Context, spec *requirements.Spec, r software.Requirements, tell func(step string, done, total int)) (*Environment, error) {
 	var reporting sync.Mutex // Python is installed while layers are built
 	progress := func(step string, done, total int) {
 		reporting.Lock()
 		defer reporting.Unlock()
-		if o.Progress != nil {
-			o.Progress(step, done, total)
+		if tell != nil {
+			tell(step, done, total)
 		}
 	}
 	box := &tools.Box{Dir: userdir.Work("environments"), Progress: func(step string) { progress(step, 0, 0) }}
 	prefer := map[string]string{}
-	for _, pin := range o.Prefer {
+	for _, pin := range r.Prefer {
 		name, version, _ := strings.Cut(pin, "==")
 		prefer[name] = version
 	}
@@ -56,7 +48,7 @@ func Build(ctx context.Context, spec *requirements.Spec, o Options) (*Environmen
 	spec.PreferredPython = cmp.Or(prefer["python"], spec.PreferredPython)
 	delete(prefer, "python")
 	resolved, err := resolve.Resolve(ctx, box, spec, resolve.Options{
-		Base: layers.Base, Python: o.Python, Prefer: prefer, Refresh: o.Upgrade, TrustLock: os.Getenv("SHEAF_TRUST_LOCK") == "1",
+		Base: layers.Base, Python: r.Python, Prefer: prefer, Refresh: r.Upgrade, TrustLock: os.Getenv("SHEAF_TRUST_LOCK") == "1",
 	})
 	if err != nil {
 		return nil, err
@@ -68,7 +60,7 @@ func Build(ctx context.Context, spec *requirements.Spec, o Options) (*Environmen
 		return nil, err
 	}
 	img.Environment = withArchive(img.Environment)
-	return &Environment{Image: img, Lock: resolved.Lock, Notes: slices.Concat(resolved.Notes, img.Notes), named: append(localProjects(resolved.Lock), names(spec)...)}, nil
+	return &Environment{Image: img, Lock: resolved.Lock, Notes: slices.Concat(resolved.Notes, img.Notes)}, nil
 }
 
 // withArchive puts the job's own packages on Python's search path, as the WebAssembly runtime does.
@@ -101,9 +93,6 @@ func names(spec *requirements.Spec) (list []string) {
 	}
 	return list
 }
-
-// Summary names the environment's main packages.
-func (e *Environment) Summary() string { return Summary(e.Lock, e.named...) }
 
 // Summary names a few of a lock's packages with their versions: the interpreter, those in first (by default, the
 // wheels), and well-known ones.

@@ -8,27 +8,8 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
-
-// RequirementsOf combines the job's file or its script's header, its lists of packages, and its interpreters.
-func RequirementsOf(ctx context.Context, j *software.Job) (*requirements.Spec, error) {
-	r := j.Requirements
-	_, named := cpython.SplitPackages(j.Dir, j.Packages)
-	if r.Lock != nil {
-		named = nil // the lock has them
-	}
-	from := Sources{Dir: j.Dir, Lock: r.Lock, Packages: slices.Concat(r.Packages, named)}
-	if r.File != "" {
-		from.File = j.Local(r.File)
-	}
-	for _, name := range j.OwnScripts() {
-		from.Scripts = append(from.Scripts, j.Local(name))
-	}
-	spec, err := from.Read(ctx)
-	return spec, requirementsError(ctx, j, err)
-}
 
 func requirementsError(ctx context.Context, j *software.Job, err error) error {
 	if err == nil || ctx.Err() != nil || j.OnCommandLine() {
@@ -46,11 +27,11 @@ func BuildFor(ctx context.Context, j *software.Job, spec *requirements.Spec) (*s
 				return nil, err
 			}
 		}
-		e, err := Build(ctx, spec, Options{Python: r.Python, Prefer: r.Prefer, Upgrade: r.Upgrade, Progress: caller.Progress})
+		e, err := Build(ctx, spec, r, caller.Progress)
 		if err != nil {
 			return nil, err
 		}
-		j.Say("using a native environment with %s", e.Summary())
+		j.Say("using a native environment with %s", Summary(e.Lock, append(localProjects(e.Lock), names(spec)...)...))
 		return e.planned(), nil
 	}
 	key, _ := json.Marshal(spec) // it has only strings and integers

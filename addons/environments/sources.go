@@ -13,39 +13,36 @@ import (
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
-// Sources lists the places that a job's requirements come from.
-type Sources struct {
-	Dir      string   // where relative paths in Packages start
-	Lock     []byte   // replaces File
-	File     string   // if empty, the first header among the scripts is used
-	Packages []string // added to the file's; conda packages if the first script is in R
-	Scripts  []string // the paths of the scripts that the environment must be able to run
-}
-
-// Read combines the sources.
-func (s Sources) Read(ctx context.Context) (*requirements.Spec, error) {
-	spec, err := s.readFile(ctx)
+// RequirementsOf combines the job's lock, file or script header with its lists of packages and its interpreters. The
+// lists name conda packages if the first script is in R.
+func RequirementsOf(ctx context.Context, j *software.Job) (*requirements.Spec, error) {
+	spec, err := readFile(ctx, j)
 	if err != nil {
-		return nil, err
+		return nil, requirementsError(ctx, j, err)
+	}
+	scripts, packages := j.OwnScripts(), j.Requirements.Packages
+	if j.Requirements.Lock == nil { // a lock has these already
+		_, named := cpython.SplitPackages(j.Dir, j.Packages)
+		packages = slices.Concat(packages, named)
 	}
 	isR := func(script string) bool { return software.Interpreter(script) == "Rscript" }
-	if slices.IndexFunc(s.Scripts, isR) == 0 {
-		err = spec.AddConda(ctx, s.Packages)
+	if slices.IndexFunc(scripts, isR) == 0 {
+		err = spec.AddConda(ctx, packages)
 	} else {
-		err = spec.AddPip(ctx, s.Dir, s.Packages)
+		err = spec.AddPip(ctx, j.Dir, packages)
 	}
-	if err == nil && spec.Lock != nil && len(s.Packages) > 0 {
+	if err == nil && spec.Lock != nil && len(packages) > 0 {
 		err = unlock(ctx, spec)
 	}
-	if err == nil && slices.ContainsFunc(s.Scripts, isR) && !slices.Contains(names(spec), "r-base") {
+	if err == nil && slices.ContainsFunc(scripts, isR) && !slices.Contains(names(spec), "r-base") {
 		err = spec.AddConda(ctx, []string{"r-base"})
 	}
-	for _, script := range s.Scripts {
+	for _, script := range scripts {
 		if err == nil && cpython.IsScript(script) {
-			err = spec.UseScript(ctx, script)
+			err = spec.UseScript(ctx, j.Local(script))
 		}
 	}
-	return spec, err
+	return spec, requirementsError(ctx, j, err)
 }
 
 // unlock replaces a spec's lock with requirements for the same versions, except for packages that the spec names itself.
@@ -67,19 +64,20 @@ func unlock(ctx context.Context, spec *requirements.Spec) error {
 	return errors.Join(spec.AddConda(ctx, conda), spec.AddPip(ctx, "", pip))
 }
 
-func (s Sources) readFile(ctx context.Context) (*requirements.Spec, error) {
-	if s.Lock != nil {
-		recorded, err := lock.Decode(s.Lock)
+// readFile reads the job's lock, or else its file, or else the first header among its scripts.
+func readFile(ctx context.Context, j *software.Job) (*requirements.Spec, error) {
+	switch r := j.Requirements; {
+	case r.Lock != nil:
+		recorded, err := lock.Decode(r.Lock)
 		return &requirements.Spec{Path: lock.FileName, Lock: recorded}, err
+	case r.File != "":
+		return requirements.Read(ctx, j.Local(r.File))
 	}
-	if s.File != "" {
-		return requirements.Read(ctx, s.File)
-	}
-	for _, script := range s.Scripts {
+	for _, script := range j.OwnScripts() {
 		if !cpython.IsScript(script) {
 			continue
 		}
-		spec, err := requirements.Read(ctx, script)
+		spec, err := requirements.Read(ctx, j.Local(script))
 		if !errors.Is(err, requirements.ErrNoHeader) {
 			return spec, err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -50,9 +51,9 @@ func build(t testing.TB, dependencies string, scripts ...string) *testImage {
 	check(t, os.WriteFile(file, []byte("dependencies: ["+dependencies+"]\n"), 0o600))
 	spec, err := requirements.Read(t.Context(), file)
 	check(t, err)
-	built, err := environments.Build(t.Context(), spec, environments.Options{Progress: func(string, int, int) {}})
+	built, err := environments.Build(t.Context(), spec, software.Requirements{}, nil)
 	check(t, err)
-	t.Log(built.Summary())
+	t.Log(environments.Summary(built.Lock))
 	m := &testImage{Environment: built, dir: filepath.Join(t.TempDir(), "image")}
 	check(t, image.UnpackBriefly(t.Context(), &built.Manifest, m.dir, built.Open))
 	for _, name := range scripts {

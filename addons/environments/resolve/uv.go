@@ -125,7 +125,11 @@ func (r *resolver) runCompile(ctx context.Context, q query, input string, args .
 	command := tools.Command{Args: args, Dir: r.dir, Env: slices.Concat(buildVariables, r.gitLogins()), Stdin: input}
 	_, err = r.box.UV(ctx, r.spec.Indexes, command)
 	if needsOldSetuptools(err) {
-		err = r.retryWithOldSetuptools(ctx, command)
+		if err := os.WriteFile(filepath.Join(r.dir, "backend.txt"), []byte(oldSetuptools), 0o600); err != nil {
+			return nil, err
+		}
+		command.Args = append(command.Args, "--build-constraints=backend.txt")
+		_, err = r.box.UV(ctx, r.spec.Indexes, command)
 	}
 	if failure, ok := errors.AsType[*tools.Failure](err); ok {
 		return nil, &pipError{failure, q.python}
@@ -143,16 +147,6 @@ func (r *resolver) runCompile(ctx context.Context, q query, input string, args .
 		return nil, fmt.Errorf("cannot read uv's output: %w", err)
 	}
 	return result.Packages, nil
-}
-
-func (r *resolver) retryWithOldSetuptools(ctx context.Context, command tools.Command) error {
-	err := os.WriteFile(filepath.Join(r.dir, "backend.txt"), []byte(oldSetuptools), 0o600)
-	if err != nil {
-		return err
-	}
-	command.Args = append(command.Args, "--build-constraints=backend.txt")
-	_, err = r.box.UV(ctx, r.spec.Indexes, command)
-	return err
 }
 
 // lines returns a requirements.txt, in which projects are replaced by their wheels.

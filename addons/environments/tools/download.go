@@ -3,8 +3,6 @@ package tools
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/environments/lock"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 )
 
 const (
@@ -142,10 +141,9 @@ func (b *Box) Store(p lock.Package, content io.Reader) (_ lock.Package, err erro
 	if err != nil {
 		return p, err
 	}
-	digest := sha256.New()
-	size, err := io.Copy(io.MultiWriter(f, digest), io.LimitReader(content, maxArchiveSize+1))
+	size, digest, err := hashing.Read(io.TeeReader(io.LimitReader(content, maxArchiveSize+1), f))
 	err = cmp.Or(err, f.Sync(), f.Close())
-	sum := hex.EncodeToString(digest.Sum(nil))
+	sum := digest.String()
 	switch {
 	case err != nil:
 		return p, err

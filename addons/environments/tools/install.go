@@ -21,6 +21,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/environments/lock"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 )
 
@@ -239,10 +240,8 @@ func (b *Box) waitForLock(ctx context.Context, path string) (release func() erro
 			return nil, fmt.Errorf("gave up waiting for another command to install a tool: %w; stop that command and try again", err)
 		}
 		report()
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, 100*time.Millisecond) {
 			return nil, ctx.Err()
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
