@@ -18,10 +18,6 @@ import (
 
 func scriptsOf(j *software.Job) software.Scripts { return &scripts.Job{Job: *j} }
 
-func parserOf(ctx context.Context, j *software.Job) software.Parser {
-	return (&scripts.Job{Job: *j}).Parser(ctx)
-}
-
 func isImage(path string) bool { return image.Is(path) }
 
 func readImage(ctx context.Context, j *software.Job, digest func(string) task.Digest, tell func(read, all int64)) (*software.Image, error) {

@@ -11,9 +11,8 @@ import (
 
 const needsAddon = "%s need an add-on, but this program was built with the tag noaddons; build it without that tag"
 
-func scriptsOf(j *software.Job) software.Scripts              { return noScripts{j} }
-func parserOf(context.Context, *software.Job) software.Parser { return noParser{} }
-func isImage(string) bool                                     { return false }
+func scriptsOf(j *software.Job) software.Scripts { return noScripts{j} }
+func isImage(string) bool                        { return false }
 
 func readImage(_ context.Context, j *software.Job, _ func(string) task.Digest, _ func(int64, int64)) (*software.Image, error) {
 	return nil, j.Fail("image", needsAddon, "container images")
@@ -48,6 +47,7 @@ func (j noScripts) OutputDirs(context.Context, []string, func(string) bool) (dir
 }
 
 func (j noScripts) TaskEnv(context.Context, []string) []string          { return j.Env }
+func (noScripts) Parser(context.Context) software.Parser                { return noParser{} }
 func (noScripts) Literals(context.Context) []string                     { return nil }
 func (noScripts) SetupWarnings(context.Context, *task.JobSpec) []string { return nil }
 func (noScripts) Outputs(context.Context) software.Outputs              { return software.Outputs{} }

@@ -136,7 +136,7 @@ func CreateChainFolder(dir string, m ChainManifest, chain *task.Chain) (_ *Chain
 	if f.writing, err = openFolder(dir, f.inspect); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(f.writeManifest(), f.writing.write(chainSpecName, true, spec)); err != nil {
+	if err := cmp.Or(f.writing.writeManifest(chainManifestName, f.Manifest.encode), f.writing.write(chainSpecName, true, spec)); err != nil {
 		f.Close()
 		return nil, err
 	}
@@ -200,7 +200,7 @@ func (f *ChainFolder) Finish(ctx context.Context, state string, root task.Digest
 		return fmt.Errorf("copying the last result: %w", err)
 	}
 	f.Manifest.Finished = true
-	return f.writeManifest()
+	return f.writing.writeManifest(chainManifestName, f.Manifest.encode)
 }
 
 // CopyTo copies the jobs that the manifest lists into dir, which must be empty or hold the same chain. It then calls
@@ -342,12 +342,4 @@ func (f *ChainFolder) copyResult(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-func (f *ChainFolder) writeManifest() error {
-	b, err := f.Manifest.encode()
-	if err != nil {
-		return err
-	}
-	return f.writing.write(chainManifestName, true, b)
 }

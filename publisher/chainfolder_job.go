@@ -24,10 +24,15 @@ type JobFolder struct {
 	Spec     *task.JobSpec
 	Failure  string // how the first task ended that did not end with 0; "" where there is none
 
-	released  map[uint64]task.OutputList // of the last level: the tasks that ended with 0
-	packed    map[uint64]task.OutputList // all tasks of a packed job, since a failed task may have successful calls
-	corrected map[uint64]ErratumLine     // of the last level
-	places    map[task.Digest]place      // of their outputs
+	results   map[uint64]outcome     // of the last level, as they were released
+	corrected map[uint64]ErratumLine // of the last level
+	places    map[task.Digest]place  // of their outputs
+}
+
+// outcome is how a task ended, and the files that it left.
+type outcome struct {
+	exit  task.Exit
+	files task.OutputList
 }
 
 // place is where an output lies in a fetched folder.
@@ -48,7 +53,7 @@ func ReadJobFolder(dir string) (*JobFolder, error) {
 		return nil, err
 	}
 	v := verifier{root: root, report: &Report{}}
-	j := &JobFolder{Dir: dir, Manifest: m, Spec: v.specification(m), released: map[uint64]task.OutputList{}, packed: map[uint64]task.OutputList{}, corrected: map[uint64]ErratumLine{}, places: map[task.Digest]place{}}
+	j := &JobFolder{Dir: dir, Manifest: m, Spec: v.specification(m), results: map[uint64]outcome{}, corrected: map[uint64]ErratumLine{}, places: map[task.Digest]place{}}
 	if err = v.report.err(); err == nil {
 		err = cmp.Or(j.readResults(root), j.readErrata(root))
 	}
@@ -71,12 +76,7 @@ func (j *JobFolder) readResults(root *os.Root) (err error) {
 			if level < last.level {
 				return nil
 			}
-			if j.Spec.Packed() {
-				j.packed[l.Index] = l.Files
-			}
-			if l.Exit == 0 {
-				j.released[l.Index] = l.Files
-			}
+			j.results[l.Index] = outcome{l.Exit, l.Files}
 			for _, f := range l.Files {
 				j.places[f.Digest] = last.next(l.Index, &f)
 			}
@@ -91,7 +91,7 @@ func (j *JobFolder) readErrata(root *os.Root) error {
 		return nil
 	}
 	return readErrata(root, j.Spec, j.lastLevel(), func(e ErratumLine) error {
-		j.corrected[e.Index], j.packed[e.Index] = e, e.Files
+		j.corrected[e.Index] = e
 		for _, f := range e.Files {
 			j.places[f.Digest] = place{name: errataFolder(e.Level, e.Index) + "/" + f.Name}
 		}
@@ -103,25 +103,32 @@ func (j *JobFolder) readErrata(root *os.Root) error {
 func (j *JobFolder) Result() *task.JobResult { return j.resultWith(j.corrected) }
 
 func (j *JobFolder) resultWith(errata map[uint64]ErratumLine) *task.JobResult {
-	outputs := maps.Clone(j.released)
+	results := maps.Clone(j.results)
 	for i, e := range errata {
-		if outputs[i] = e.Files; e.Now.Exit != 0 {
-			delete(outputs, i)
-		}
+		results[i] = outcome{e.Now.Exit, e.Files}
 	}
 	r := &task.JobResult{Tasks: j.Spec.Count(j.lastLevel())}
-	for _, i := range slices.Sorted(maps.Keys(outputs)) {
-		r.Outputs = append(r.Outputs, task.ReduceInput{Index: i, Outputs: outputs[i]})
+	for _, i := range slices.Sorted(maps.Keys(results)) {
+		if results[i].exit == 0 {
+			r.Outputs = append(r.Outputs, task.ReduceInput{Index: i, Outputs: results[i].files})
+		}
 	}
 	return r
 }
 
-// callFiles returns the files of a call of a packed job, under the names that the call gave them.
-func (j *JobFolder) callFiles(row *table.Row) (files task.OutputList, found bool) {
-	all, found := j.packed[row.Task]
+// rowFiles returns the files of a task, or of a call in a packed task, under the names that it gave them. ok is false
+// unless it has succeeded. A packed task that failed may still have successful calls.
+func (j *JobFolder) rowFiles(row *table.Row) (files task.OutputList, ok bool) {
+	r, found := j.results[row.Task]
+	if e, corrected := j.corrected[row.Task]; corrected {
+		r, found = outcome{e.Now.Exit, e.Files}, true
+	}
+	if !row.Spec.Packed() {
+		return r.files, found && r.exit == 0
+	}
 	dir := fmt.Sprintf("%s%s%d/", task.OutputDir, task.CallsDir, row.Point())
-	at, _ := slices.BinarySearchFunc(all, dir, func(f task.OutputFile, name string) int { return cmp.Compare(f.Name, name) })
-	for _, f := range all[at:] {
+	at, _ := slices.BinarySearchFunc(r.files, dir, func(f task.OutputFile, name string) int { return cmp.Compare(f.Name, name) })
+	for _, f := range r.files[at:] {
 		name, ok := strings.CutPrefix(f.Name, dir)
 		if !ok {
 			break
@@ -129,7 +136,7 @@ func (j *JobFolder) callFiles(row *table.Row) (files task.OutputList, found bool
 		f.Name = task.OutputDir + name
 		files = append(files, f)
 	}
-	return files, found
+	return files, found && row.State == table.Final
 }
 
 // Roots are those of the job's first and last level.

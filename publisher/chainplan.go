@@ -66,7 +66,7 @@ func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all 
 			step.Job.Reduce.FanIn = uint32(min(max(2, step.Job.Count(0)), task.MaxFanIn)) // each level is a wait in every round
 		}
 		if err := step.Validate(); err != nil {
-			return nil, &JobFileError{Path: f.Path, Mistakes: []Mistake{f.mistake(err)}}
+			return nil, f.invalid(err)
 		}
 		p.add(job, stored)
 	}

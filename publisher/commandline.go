@@ -43,9 +43,12 @@ const commandLine = software.CommandLine
 // JobFile is the job file that says the same, in the absolute folder dir. Its messages name no lines.
 func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 	f := &JobFile{Path: commandLine, Dir: dir}
-	script := parserOf(context.Background(), &software.Job{Reporter: reporter{f}, Dir: dir, Main: software.Program{Name: c.Program}, Packages: c.Packages})
-	c, notes := c.withSweptOptions(script)
-	grid, args, err := params.ParseGrid(slices.Concat(c.Args, c.Flags))
+	script := scriptsOf(&software.Job{Reporter: reporter{f}, Dir: dir, Main: software.Program{Name: c.Program}, Packages: c.Packages}).Parser(context.Background())
+	var notes, more []string
+	c.Args, notes = params.SweepOptions(c.Args, script.TakesNumber)
+	c.Flags, more = params.SweepOptions(c.Flags, script.TakesNumber)
+	words := slices.Concat(c.Args, c.Flags)
+	grid, args, err := params.ParseGrid(words)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +59,7 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	mistakes := newReader().parse(text, f)
+	mistakes := f.parse(text)
 	for _, in := range c.Inputs {
 		if strings.ContainsAny(filepath.Base(in), "*?") && !fsutil.Exists(f.local(in)) { // Windows shells pass wildcards on
 			return f.unless([]Mistake{{Text: fmt.Sprintf("--input %s: wildcards are not expanded; name the directory, or repeat --input for each file", clip(in))}})
@@ -80,14 +83,14 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 	if f.Image != "" && len(args) > 0 {
 		f.Command, f.Args = f.Args, nil
 	}
-	for _, doubt := range append(notes, params.Doubts(slices.Concat(c.Args, c.Flags))...) {
+	for _, doubt := range slices.Concat(notes, more, params.Doubts(words)) {
 		reporter{f}.Doubt("%s", doubt)
 	}
 	clear(f.lines)
 	for i := range mistakes {
 		mistakes[i].Line = 0
 	}
-	return f.unless(append(append(mistakes, f.validate(mistakes)...), f.missing()...))
+	return f.unless(slices.Concat(mistakes, f.validate(mistakes), f.missing()))
 }
 
 // keys are those of a job file, but for arguments and grid.

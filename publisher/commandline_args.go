@@ -9,14 +9,6 @@ import (
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
-// withSweptOptions turns a range or a list into a parameter if it is the value of an option that takes a single number.
-func (c CommandLine) withSweptOptions(script software.Parser) (_ CommandLine, notes []string) {
-	var more []string
-	c.Args, notes = params.SweepOptions(c.Args, script.TakesNumber)
-	c.Flags, more = params.SweepOptions(c.Flags, script.TakesNumber)
-	return c, append(notes, more...)
-}
-
 // placeParameters decides how each parameter reaches the program. On entry, f.Args has one word for each of c.Args and
 // c.Flags, or else one for each column of the table.
 func (c CommandLine) placeParameters(f *JobFile, script software.Parser) error {

@@ -70,18 +70,12 @@ func (f *fetcher) sheaf(ctx context.Context, v protocol.SheafView) (*sheaves.She
 	b, err := readRegular(f.dir.root, name, sheaves.MaxBytes)
 	there := err == nil && task.Sum(b) == v.Sheaf
 	if !there {
-		if b, err = f.source.Blob(ctx, v.Sheaf, sheaves.MaxBytes); err != nil {
+		if b, err = f.blob(ctx, v.Sheaf, sheaves.MaxBytes, ""); err != nil {
 			return nil, err
 		}
-		if got := task.Sum(b); got != v.Sheaf {
-			return nil, wrongAnswer("expected digest %s, got %s", v.Sheaf, got)
-		}
 	}
-	s, err := sheaves.Decode(b)
+	s, err := decodeSheaf(b, f.job, f.spec, v.First)
 	if err != nil {
-		return nil, wrongAnswer("%v", err)
-	}
-	if err := sheafOf(s, f.job, f.spec, v.First); err != nil {
 		return nil, wrongAnswer("%v", err)
 	}
 	if there {
@@ -90,15 +84,17 @@ func (f *fetcher) sheaf(ctx context.Context, v protocol.SheafView) (*sheaves.She
 	return s, f.dir.write(name, false, b)
 }
 
-// sheafOf refuses a sheaf that is not that of a chunk of a job's level 0.
-func sheafOf(s *sheaves.Sheaf, job task.JobID, spec *task.JobSpec, first uint64) error {
+// decodeSheaf decodes a sheaf, and checks that it belongs to the chunk of the job's level 0 that starts at task first.
+func decodeSheaf(b []byte, job task.JobID, spec *task.JobSpec, first uint64) (*sheaves.Sheaf, error) {
+	s, err := sheaves.Decode(b)
 	switch tasks := spec.Count(0); {
+	case err != nil:
 	case s.Job != job || s.Level != 0 || s.Bound != spec.Check.Bound:
-		return fmt.Errorf("the sheaf is for level %d of job %s, with bound %d", s.Level, s.Job, s.Bound)
+		return nil, fmt.Errorf("the sheaf is for level %d of job %s, with bound %d", s.Level, s.Job, s.Bound)
 	case s.First != first || first%sheaves.MaxTasks != 0 || first >= tasks || uint64(len(s.Tasks)) != min(sheaves.MaxTasks, tasks-first):
-		return fmt.Errorf("the sheaf has %d tasks starting at task %d", len(s.Tasks), s.First)
+		return nil, fmt.Errorf("the sheaf has %d tasks starting at task %d", len(s.Tasks), s.First)
 	}
-	return nil
+	return s, err
 }
 
 // keys brings the keys that are public of those that lots were drawn with.
@@ -281,10 +277,7 @@ func (e *evidenceCheck) read() *sheaves.Sheaf {
 		e.report.add(e.name, "the file was modified: its digest is %s", d)
 		return nil
 	}
-	s, err := sheaves.Decode(b)
-	if err == nil {
-		err = sheafOf(s, e.job, e.spec, e.first)
-	}
+	s, err := decodeSheaf(b, e.job, e.spec, e.first)
 	if err != nil {
 		e.report.add(e.name, "the contents do not match the file name: %v", err)
 		return nil

@@ -51,5 +51,5 @@ func (m *ChainManifest) Encode() ([]byte, error) { return m.encode() }
 // parseJobFile reads a job file in the folder dir. With mistakes, the job file is what could be read.
 func parseJobFile(b []byte, path, dir string) (*JobFile, []Mistake) {
 	f := &JobFile{Path: path, Dir: dir}
-	return f, newReader().parse(b, f)
+	return f, f.parse(b)
 }

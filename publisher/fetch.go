@@ -210,12 +210,12 @@ func (f *fetcher) run(ctx context.Context) error {
 		return fmt.Errorf("results table: %w", err)
 	}
 	m.Finished = true
-	return f.writeManifest()
+	return f.dir.writeManifest(manifestName, f.manifest.encode)
 }
 
 // claim marks the folder as this job's, and as not finished.
 func (f *fetcher) claim() error {
-	if err := f.writeManifest(); err != nil {
+	if err := f.dir.writeManifest(manifestName, f.manifest.encode); err != nil {
 		return err
 	}
 	old, err := readRegular(f.dir.root, specName, protocol.MaxSpec)
@@ -225,12 +225,13 @@ func (f *fetcher) claim() error {
 	return f.dir.write(specName, true, f.specRaw)
 }
 
-func (f *fetcher) writeManifest() error {
-	b, err := f.manifest.encode()
-	if err != nil {
-		return err
+// blob downloads a public blob, and checks its digest. prefix starts the message about a wrong one.
+func (f *fetcher) blob(ctx context.Context, want task.Digest, limit int64, prefix string) ([]byte, error) {
+	b, err := f.source.Blob(ctx, want, limit)
+	if got := task.Sum(b); err == nil && got != want {
+		return nil, wrongAnswer("%sexpected digest %s, got %s", prefix, want, got)
 	}
-	return f.dir.write(manifestName, true, b)
+	return b, err
 }
 
 // checkRoots compares the roots that the results give with those that the coordinator states.

@@ -161,6 +161,15 @@ func (d *folder) write(name string, sync bool, b []byte) error {
 	})
 }
 
+// writeManifest writes the manifest of a job or a chain, and waits until it is on the disk.
+func (d *folder) writeManifest(name string, encode func() ([]byte, error)) error {
+	b, err := encode()
+	if err != nil {
+		return err
+	}
+	return d.write(name, true, b)
+}
+
 // explain adds to an error what only a person can mend.
 func (d *folder) explain(err error) error {
 	if fsutil.IsNoSpace(err) {

@@ -15,23 +15,20 @@ func (f *fetcher) saveLock(ctx context.Context) error {
 	if in == nil {
 		return nil
 	}
-	b, err := f.source.Blob(ctx, in.Blob, in.Size)
+	b, err := f.blob(ctx, in.Blob, in.Size, "")
 	if err != nil {
 		return err
-	}
-	if got := task.Sum(b); got != in.Blob {
-		return wrongAnswer("expected digest %s, got %s", in.Blob, got)
 	}
 	return f.dir.write(savedLockName, false, b)
 }
 
 // checkLock compares a saved lock with the specification. Older versions of Sheaf save none.
-func (v *verifier) checkLock(ctx context.Context, spec *task.JobSpec, expected map[string]bool) {
+func (v *verifier) checkLock(ctx context.Context, spec *task.JobSpec) {
 	_, err := v.root.Lstat(savedLockName)
 	if err != nil || spec == nil || spec.Lock() == nil {
 		return
 	}
-	expected[savedLockName] = true
+	v.expected[savedLockName] = true
 	if in := spec.Lock(); checkFile(ctx, v.root, savedLockName, &task.OutputFile{Size: in.Size, Digest: in.Blob}) != nil {
 		v.report.add(savedLockName, "the file does not match the job's specification")
 	}

@@ -42,9 +42,9 @@ func readRetry(dir string, m *Manifest, spec *task.JobSpec, reader table.Reader)
 }
 
 // retries verifies the jobs that repeated lost calls. They have roots of their own.
-func (v *verifier) retries(ctx context.Context, m *Manifest, spec *task.JobSpec, expected map[string]bool) error {
+func (v *verifier) retries(ctx context.Context, m *Manifest, spec *task.JobSpec) error {
 	for k, dir := range retryDirs(v.root.Name(), spec) {
-		expected[retriesName] = true
+		v.expected[retriesName] = true
 		_, err := readRetry(dir, m, spec, table.Reader{})
 		if err == nil {
 			_, err = Verify(ctx, dir, VerifyOptions{})

@@ -149,12 +149,9 @@ func (f *fetcher) table(ctx context.Context, m *Manifest) error {
 		if b, err := readIndex(f.dir.root, d); err == nil {
 			return b, nil
 		}
-		b, err := f.source.Blob(ctx, d, maxIndexFile)
+		b, err := f.blob(ctx, d, maxIndexFile, "page of parameters: ")
 		if err != nil {
 			return nil, err
-		}
-		if got := task.Sum(b); got != d {
-			return nil, wrongAnswer("page of parameters: expected digest %s, got %s", d, got)
 		}
 		return b, f.dir.write(indexFile(d), false, b)
 	})
@@ -169,8 +166,8 @@ func (f *fetcher) table(ctx context.Context, m *Manifest) error {
 
 // table checks the parameters, and that table.csv is what they and the outputs give. A table that another
 // version has made is held against the manifest alone.
-func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec, expected map[string]bool) error {
-	expected[indexName], expected[TableName] = m.Spec.Split.Kind == task.SplitTable, m.HasTable()
+func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec) error {
+	v.expected[indexName], v.expected[TableName] = m.Spec.Split.Kind == task.SplitTable, m.HasTable()
 	if spec == nil {
 		return nil
 	}

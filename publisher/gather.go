@@ -63,29 +63,18 @@ func (g *Gathering) AddJob(dir string) error {
 
 // AddSweep adds the result of each row of a sweep that has no reduction. fetch returns the directory of a fetched job.
 func (g *Gathering) AddSweep(rows []table.Row, fetch func(task.JobID) (string, error)) error {
-	jobs, results := map[task.JobID]*JobFolder{}, map[task.JobID][]task.ReduceInput{}
+	jobs := map[task.JobID]*JobFolder{}
 	for _, row := range rows {
 		if jobs[row.Job] == nil {
 			dir, err := fetch(row.Job)
 			if err != nil {
 				return err
 			}
-			job, err := ReadJobFolder(dir)
-			if err != nil {
+			if jobs[row.Job], err = ReadJobFolder(dir); err != nil {
 				return err
 			}
-			jobs[row.Job], results[row.Job] = job, job.Result().Outputs
 		}
-		tasks := results[row.Job]
-		i, found := slices.BinarySearchFunc(tasks, row.Task, func(t task.ReduceInput, index uint64) int { return cmp.Compare(t.Index, index) })
-		var files task.OutputList
-		if row.Spec.Packed() {
-			files, found = jobs[row.Job].callFiles(&row)
-			found = found && row.State == table.Final
-		} else if found {
-			files = tasks[i].Outputs
-		}
-		if found {
+		if files, found := jobs[row.Job].rowFiles(&row); found {
 			g.add(jobs[row.Job], row.Index, files)
 		} else {
 			g.omitted++

@@ -147,34 +147,36 @@ func Load(path string) (*JobFile, error) {
 
 // load reads the file at f.Path.
 func (f *JobFile) load() error {
-	path := f.Path
-	switch info, err := os.Stat(path); {
-	case errors.Is(err, fs.ErrNotExist) && fsutil.Exists(path+".txt"):
-		return fmt.Errorf("%w: %s does not exist, but %s.txt does (Windows editors often add .txt); rename it", ErrJobFile, path, path)
-	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w: %s does not exist; create it, starting like this:\n%s", ErrJobFile, path, exampleJob)
-	case err != nil:
-		return fmt.Errorf("%w: %w", ErrJobFile, err)
-	case !info.Mode().IsRegular():
-		return fmt.Errorf("%w: %s is not a regular file", ErrJobFile, path)
+	b, err := readJobFile(f.Path)
+	if err == nil {
+		f.Dir, err = filepath.Abs(filepath.Dir(f.Path))
 	}
-	absolute, err := filepath.Abs(path)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrJobFile, err)
+	}
+	mistakes := f.parse(b)
+	_, err = f.unless(append(mistakes, f.missing()...))
+	return err
+}
+
+// readJobFile reads one byte more than MaxJobFile at most, so that the parser can tell that a file is too large.
+func readJobFile(path string) ([]byte, error) {
+	switch info, err := os.Stat(path); {
+	case errors.Is(err, fs.ErrNotExist) && fsutil.Exists(path+".txt"):
+		return nil, fmt.Errorf("%s does not exist, but %[1]s.txt does (Windows editors often add .txt); rename it", path)
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, fmt.Errorf("%s does not exist; create it, starting like this:\n%s", path, exampleJob)
+	case err != nil:
+		return nil, err
+	case !info.Mode().IsRegular():
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	file, err := os.Open(path)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrJobFile, err)
+		return nil, err
 	}
 	defer file.Close()
-	b, err := io.ReadAll(io.LimitReader(file, MaxJobFile+1))
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrJobFile, err)
-	}
-	f.Dir = filepath.Dir(absolute)
-	mistakes := newReader().parse(b, f)
-	_, err = f.unless(append(mistakes, f.missing()...))
-	return err
+	return io.ReadAll(io.LimitReader(file, MaxJobFile+1))
 }
 
 // unless is the job file, or an error about its mistakes.

@@ -52,37 +52,34 @@ func (f *JobFile) validate(known []Mistake) (more []Mistake) {
 	return more
 }
 
-// missing are the files that the job names and that are not there. What is in the others is for Plan to say.
+// eachFile calls visit with the key and the path of each program and input in the job file. Unset paths are empty.
+func (f *JobFile) eachFile(visit func(key, name string)) {
+	j := f.job()
+	visit("program", f.Program)
+	visit("image", f.Image)
+	visit("requirements", f.Requirements.File)
+	visit("runtime", f.Runtime)
+	visit("reduce.program", j.Reduce.Name)
+	for i, in := range j.Reduce.Inputs {
+		visit(fmt.Sprintf("reduce.inputs[%d]", i), in.File)
+	}
+	visit("check.proof", j.Proof.Name)
+	visit("compare.program", j.Compare.Name)
+	for i, in := range f.Inputs {
+		visit(fmt.Sprintf("inputs[%d]", i), in.File)
+	}
+	visit("split.lines.file", f.Split.Lines.File)
+}
+
+// missing reports the files that the job names but that do not exist. Plan checks the contents of the others.
 func (f *JobFile) missing() (m []Mistake) {
-	look := func(key, name string) {
-		if name == "" {
-			return // it was told already
-		}
+	f.eachFile(func(key, name string) {
 		var wrong *JobFileError
-		if _, err := os.Stat(f.local(name)); errors.Is(err, fs.ErrNotExist) && errors.As(f.fileError(key, name, err), &wrong) {
+		_, err := os.Stat(f.local(name))
+		if name != "" && errors.Is(err, fs.ErrNotExist) && errors.As(f.fileError(key, name, err), &wrong) {
 			m = append(m, wrong.Mistakes...)
 		}
-	}
-	look("program", f.Program)
-	look("image", f.Image)
-	look("requirements", f.Requirements.File)
-	look("runtime", f.Runtime)
-	if f.Reduce != nil {
-		look("reduce.program", f.Reduce.Program)
-		for i, in := range f.Reduce.Inputs {
-			look(fmt.Sprintf("reduce.inputs[%d]", i), in.File)
-		}
-	}
-	if f.Proof != nil {
-		look("check.proof", f.Proof.Program)
-	}
-	if f.Compare != nil {
-		look("compare.program", f.Compare.Program)
-	}
-	for i, in := range f.Inputs {
-		look(fmt.Sprintf("inputs[%d]", i), in.File)
-	}
-	look("split.lines.file", f.Split.Lines.File)
+	})
 	return m
 }
 
@@ -118,6 +115,11 @@ func (f *JobFile) mistake(err error) Mistake {
 		key = key[:i]
 	}
 	return Mistake{Line: f.line(key), Text: text, err: err}
+}
+
+// invalid returns the error for a job whose specification did not pass validation.
+func (f *JobFile) invalid(err error) error {
+	return &JobFileError{Path: f.Path, Mistakes: []Mistake{f.mistake(err)}}
 }
 
 // line is where a key is, or else what it is part of; 0 where nothing of it is in the file.

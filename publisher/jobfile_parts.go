@@ -6,7 +6,6 @@ import (
 	"math/big"
 	"path"
 	"strings"
-	"time"
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
@@ -31,7 +30,7 @@ func (f *JobFile) defaultLimits() task.Limits {
 	const minute = task.Millis(60_000)
 	l := task.Limits{Work: DefaultWork(f.Program), Memory: DefaultMemory, Output: 16 << 20, Wall: 60 * minute, Deadline: 120 * minute}
 	if f.Image != "" {
-		l.Work, l.Memory = uint64(time.Duration(l.Wall)*time.Millisecond), imageMemory
+		l.Work, l.Memory = nativeWork(l.Wall), imageMemory
 	}
 	return l
 }

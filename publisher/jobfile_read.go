@@ -24,12 +24,9 @@ import (
 // yamlReader reads a job file. Values with mistakes are zero, or what holds where nothing is said.
 type yamlReader struct{ yamlfile.Reader }
 
-func newReader() *yamlReader {
-	return &yamlReader{yamlfile.Reader{What: "job", Most: MaxJobFile, Lines: map[string]int{}, Empty: "the file is empty; a job file needs at least:\n" + exampleJob}}
-}
-
 // parse fills in f from the text of its file. If there are mistakes, f has whatever could be read.
-func (r *yamlReader) parse(b []byte, f *JobFile) []Mistake {
+func (f *JobFile) parse(b []byte) []Mistake {
+	r := &yamlReader{yamlfile.Reader{What: "job", Most: MaxJobFile, Lines: map[string]int{}, Empty: "the file is empty; a job file needs at least:\n" + exampleJob}}
 	f.lines, f.inputKeys = r.Lines, map[string]string{}
 	if native.Is(b) || bytes.HasPrefix(b, []byte("\x00asm")) {
 		return []Mistake{{Text: "this is a program, not a job file. A job file refers to the program, like this:\n" + exampleJob}}
@@ -152,15 +149,12 @@ func appName(program string) string {
 }
 
 func (r *yamlReader) collect(n *yaml.Node) task.Collect {
-	switch {
-	case n == nil || yamlfile.Is(n, string(task.CollectFiles)):
-	case yamlfile.Is(n, string(task.CollectConcat)):
-		return task.CollectConcat
-	case yamlfile.Is(n, string(task.CollectTable)):
-		return task.CollectTable
-	default:
-		r.Wrong("collect", n, "files (one directory per task), concat (every task's stdout in one file) or table (parameters and results side by side)")
+	for _, way := range []task.Collect{task.CollectFiles, task.CollectConcat, task.CollectTable} {
+		if n == nil || yamlfile.Is(n, string(way)) {
+			return way
+		}
 	}
+	r.Wrong("collect", n, "files (one directory per task), concat (every task's stdout in one file) or table (parameters and results side by side)")
 	return task.CollectFiles
 }
 

@@ -191,14 +191,11 @@ func (s *SplitFile) split() task.Split {
 	return split
 }
 
-// blobs are the pages of a table, and their list.
-func (s *SplitFile) blobs() (blobs []Blob) {
-	if s.Table != nil {
-		for _, b := range s.Table.read.Blobs {
-			blobs = append(blobs, memoryBlob("table "+s.Table.File, "", b))
-		}
+// addPages adds the pages of a sealed table, and their list.
+func (p *Plan) addPages(name string, t *params.Table) {
+	for _, b := range t.Blobs {
+		p.add(memoryBlob("table "+name, "", b))
 	}
-	return blobs
 }
 
 // decimalComma is a number in which many programs read no further than the comma.

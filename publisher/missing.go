@@ -54,7 +54,11 @@ func (f *JobFile) MissingAdvice(stderr string, setup *task.Setup) string {
 	if name == "" || job.Provides(name) {
 		return ""
 	}
-	return strings.TrimSpace(inputAdvice(job, name) + "\n" + dirAdvice(job, name, setup))
+	advice := dirAdvice(job, name, setup)
+	if remedy := job.InputRemedy(name); remedy != "" {
+		advice = fmt.Sprintf("%s exists on this machine, but tasks see only their inputs, which are public on a cluster.\nIf the program reads it, %s\n%s", name, remedy, advice)
+	}
+	return strings.TrimSpace(advice)
 }
 
 // dirAdvice is for a program that may have tried to write into a directory that its task lacks.
@@ -71,13 +75,4 @@ func dirAdvice(job *software.Job, name string, setup *task.Setup) string {
 		remedy = "add --mkdir " + terminal.ShellWord(dir)
 	}
 	return fmt.Sprintf("Tasks start without the directory %s. If the program writes there, %s", dir, remedy)
-}
-
-// inputAdvice is for a file that exists in the job's directory or beside the program.
-func inputAdvice(job *software.Job, name string) string {
-	remedy := job.InputRemedy(name)
-	if remedy == "" {
-		return ""
-	}
-	return fmt.Sprintf("%s exists on this machine, but tasks see only their inputs, which are public on a cluster.\nIf the program reads it, %s", name, remedy)
 }

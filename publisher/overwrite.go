@@ -26,24 +26,16 @@ func (c *ChainFile) Reads(plan *ChainPlan, path string) bool {
 			return true
 		}
 		files = append(files, f.Path)
-		for _, name := range f.namedFiles() {
+		names := slices.Clone(f.Packages)
+		f.eachFile(func(_, name string) { names = append(names, name) })
+		if f.Split.Table != nil {
+			names = append(names, f.Split.Table.File)
+		}
+		for _, name := range names {
 			files = append(files, f.local(name))
 		}
 	}
 	return slices.ContainsFunc(files, func(file string) bool { return fsutil.SameFile(path, file) })
-}
-
-// namedFiles returns the paths in a job file, as written. Some may be empty.
-func (f *JobFile) namedFiles() []string {
-	j := f.job()
-	names := append([]string{f.Program, j.Reduce.Name, j.Proof.Name, j.Compare.Name, f.Image, f.Runtime, f.Requirements.File, f.Split.Lines.File}, f.Packages...)
-	if f.Split.Table != nil {
-		names = append(names, f.Split.Table.File)
-	}
-	for _, in := range slices.Concat(j.Main.Inputs, j.Reduce.Inputs) {
-		names = append(names, in.File)
-	}
-	return names
 }
 
 // IsResultFile reports whether dir is a results directory, and path leads to an existing file in it. Tables and plots

@@ -81,7 +81,7 @@ func (pl *planner) pack(ctx context.Context, plan *Plan) (*Plan, error) {
 	case pl.ChunkSize == ChunkAuto:
 		return plan, nil
 	}
-	return nil, &JobFileError{Path: pl.Path, Mistakes: []Mistake{pl.mistake(err)}}
+	return nil, pl.invalid(err)
 }
 
 // build returns a plan for n rows, chosen by pick, with at most size rows in each task.
@@ -103,11 +103,10 @@ func (p *packer) build(n, size uint64, pick func(k uint64) uint64) (*Plan, error
 		rows.Add(values)
 	}
 	rows.Seal()
-	split := SplitFile{Kind: task.SplitTable, Table: &TableFile{File: "of calls", read: rows}}
 	packed := *p.plan
-	packed.unpacked, packed.Spec.Split = p.plan, split.split()
+	packed.unpacked, packed.Spec.Split = p.plan, task.Split{Kind: task.SplitTable, Table: &rows.Table}
 	packed.Blobs = slices.DeleteFunc(slices.Clone(p.plan.Blobs), p.isPage)
-	packed.add(split.blobs()...)
+	packed.addPages("of calls", &rows)
 	if rows.Size() > task.MaxTableBytes {
 		return nil, CodeUsage.Errorf("chunksize: the grid is too large to be listed as a table; submit it in parts")
 	}

@@ -30,11 +30,10 @@ type Plan struct {
 
 	Environment *Environment // nil unless one was built
 
-	image         *software.Image // nil unless the job has its own image
-	publish       []string        // the private packages that may be uploaded
-	unpacked      *Plan           // of a packed plan
-	optionalSetup bool            // see NeedsSetup
-	modules       []string        // the paths of the modules that its scripts import
+	publish       []string // the private packages that may be uploaded
+	unpacked      *Plan    // of a packed plan
+	optionalSetup bool     // see NeedsSetup
+	modules       []string // the paths of the modules that its scripts import
 }
 
 // Version is a build of an app that must be published before the job is submitted (protocol.Publish).
@@ -108,7 +107,9 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 	if err := pl.planPrograms(ctx, p, runtime, tell); err != nil {
 		return nil, err
 	}
-	p.add(pl.Split.blobs()...)
+	if t := pl.Split.Table; t != nil {
+		p.addPages(t.File, &t.read)
+	}
 	// What can be told at once comes before files are read, which may take an hour.
 	lines, err := pl.openLines()
 	if err != nil {
@@ -145,7 +146,7 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 		p.Spec.Check = cheapest(&p.Spec)
 	}
 	if err := pl.lastRound(&p.Spec).Validate(); err != nil {
-		return nil, &JobFileError{Path: pl.Path, Mistakes: []Mistake{pl.mistake(err)}}
+		return nil, pl.invalid(err)
 	}
 	if n := len(protocol.EncodeSpec(&p.Spec)); n > protocol.MaxSpec {
 		return nil, fmt.Errorf("%w: %s: the specification is %d bytes, but the limit is %d; move long lists to a file and use split.lines",
@@ -163,59 +164,59 @@ func (p *Plan) add(blobs ...Blob) {
 	}
 }
 
+// planPrograms adds everything that the publisher signs, starting with the main program.
 func (pl *planner) planPrograms(ctx context.Context, p *Plan, runtime shipped, tell func(read, all int64)) (err error) {
-	var program Blob
-	var meter uint16
+	spec := &p.Spec
+	add := func(key, name, app string, limits task.Limits) (task.Digest, uint16, error) {
+		blob, meter, err := pl.program(key, name, limits, runtime)
+		if err == nil {
+			pl.addVersion(p, app, blob, meter)
+		}
+		return blob.Digest, meter, err
+	}
 	switch {
 	case pl.environment != nil:
-		program, meter, err = pl.planEnvironment(ctx, p)
+		err = pl.planEnvironment(ctx, p)
 	case pl.Image != "":
-		program, meter, err = pl.planImage(ctx, p, tell)
+		err = pl.planImage(ctx, p, tell)
 	default:
-		program, meter, err = pl.program("program", pl.Program, pl.Limits, runtime)
+		_, _, err = add("program", pl.Program, pl.App, pl.Limits)
 	}
 	if err != nil {
 		return err
 	}
-	p.add(program)
-	p.Spec.Program, p.Spec.Meter = program.Digest, meter
-	p.Versions = []Version{{App: pl.App, Program: program.Digest, Meter: meter, Asked: pl.Contract != "", image: p.image}}
-	second := func(key, name, app string, limits task.Limits) (task.Digest, uint16, error) {
-		other, meter, err := pl.program(key, name, limits, runtime)
-		if err != nil {
-			return task.Digest{}, 0, err
-		}
-		p.add(other)
-		if !slices.ContainsFunc(p.Versions, func(v Version) bool { return v.Program == other.Digest }) {
-			p.Versions = append(p.Versions, Version{App: app, Program: other.Digest, Meter: meter, Asked: pl.Contract != ""})
-		}
-		return other.Digest, meter, nil
-	}
+	spec.Program, spec.Meter = p.Versions[0].Program, p.Versions[0].Meter
 	if x := pl.Proof; x != nil {
-		if p.Spec.Prove.Program, p.Spec.Prove.Meter, err = second("check.proof", x.Program, x.App, x.Limits); err != nil {
-			return err
-		}
+		spec.Prove.Program, spec.Prove.Meter, err = add("check.proof", x.Program, x.App, x.Limits)
 	}
-	if err := pl.planCompare(p, second); err != nil {
-		return err
+	switch x := pl.Compare; {
+	case x == nil || err != nil:
+	case x.Numeric:
+		err = pl.planNumeric(p)
+	default:
+		spec.Compare.Program, spec.Compare.Meter, err = add("compare.program", x.Program, x.App, x.Limits)
 	}
-	if x := pl.Reduce; pl.reducesInImage() {
-		p.Spec.Reduce.Program, p.Spec.Reduce.Meter = program.Digest, meter
-	} else if x != nil {
-		p.Spec.Reduce.Program, p.Spec.Reduce.Meter, err = second("reduce.program", x.Program, x.App, x.Limits)
+	switch x := pl.Reduce; {
+	case x == nil || err != nil:
+	case pl.reducesInImage():
+		spec.Reduce.Program, spec.Reduce.Meter = spec.Program, spec.Meter
+	default:
+		spec.Reduce.Program, spec.Reduce.Meter, err = add("reduce.program", x.Program, x.App, x.Limits)
 	}
 	return err
 }
 
-func (pl *planner) planCompare(p *Plan, second func(key, name, app string, limits task.Limits) (task.Digest, uint16, error)) (err error) {
-	c, to := pl.Compare, p.Spec.Compare
-	switch {
-	case c == nil:
-		return nil
-	case !c.Numeric:
-		to.Program, to.Meter, err = second("compare.program", c.Program, c.App, c.Limits)
-		return err
+// addVersion adds a program to upload and publish, unless the plan has it already.
+func (pl *planner) addVersion(p *Plan, app string, program Blob, meter uint16) {
+	p.add(program)
+	if !slices.ContainsFunc(p.Versions, func(v Version) bool { return v.Program == program.Digest }) {
+		p.Versions = append(p.Versions, Version{App: app, Program: program.Digest, Meter: meter, Asked: pl.Contract != ""})
 	}
+}
+
+// planNumeric adds the built-in program that compares numbers.
+func (pl *planner) planNumeric(p *Plan) error {
+	c, to := pl.Compare, p.Spec.Compare
 	built, err := buildProgram(numeric.Program(), wasm.ProgramRules(uint32(c.Limits.Memory/task.WasmPage)))
 	if err != nil {
 		return pl.fail("compare.limits.memory", "the numeric comparison program cannot run with this limit: %w", err)
@@ -313,9 +314,8 @@ type hashed struct {
 func (pl *planner) planInputs(ctx context.Context, p *Plan, key string, files []InputFile, to *[]task.Input, count counter) error {
 	left := pl.inputRoom()
 	for i, in := range files {
-		file, err := software.Once(pl.memo, func() (h hashed, err error) {
-			h.Blob, h.pieces, err = fileBlob(ctx, "input "+in.File, pl.local(in.File), left, count)
-			return h, err
+		file, err := software.Once(pl.memo, func() (hashed, error) {
+			return fileBlob(ctx, "input "+in.File, pl.local(in.File), left, count)
 		}, "input", pl.local(in.File))
 		if err == nil && file.Size > left { // an earlier step had more room for it
 			_, _, err = openInput(file.File, left)
@@ -324,17 +324,17 @@ func (pl *planner) planInputs(ctx context.Context, p *Plan, key string, files []
 			return pl.fileError(fmt.Sprintf("%s[%d]", key, i), in.File, err)
 		}
 		left -= file.Size
-		*to = append(*to, p.input(in.Path, file.Blob, file.pieces))
+		*to = append(*to, p.input(in.Path, file))
 	}
 	return nil
 }
 
 // input adds a blob that tasks find at /in/path, with the list of its pieces if it is large.
-func (p *Plan) input(path string, blob Blob, pieces task.PieceList) task.Input {
-	p.add(blob)
+func (p *Plan) input(path string, blob hashed) task.Input {
+	p.add(blob.Blob)
 	input := task.Input{Path: path, Blob: blob.Digest, Size: blob.Size}
 	if blob.Size >= task.PiecesFrom {
-		list := memoryBlob("piece list for "+path, "", pieces)
+		list := memoryBlob("piece list for "+path, "", blob.pieces)
 		p.add(list)
 		input.Pieces = list.Digest
 	}
@@ -345,7 +345,7 @@ func (p *Plan) input(path string, blob Blob, pieces task.PieceList) task.Input {
 func (p *Plan) memoryInput(path string, content []byte) task.Input {
 	var pieces task.PieceLister
 	_, _ = pieces.Write(content) // it only hashes
-	return p.input(path, memoryBlob(path, "", content), pieces.List())
+	return p.input(path, hashed{memoryBlob(path, "", content), pieces.List()})
 }
 
 func (pl *planner) planLines(ctx context.Context, p *Plan, text *list, count counter) error {

@@ -61,7 +61,7 @@ func (pl *planner) planTaskInputs(ctx context.Context, p *Plan, count counter) (
 	case a.Size > room:
 		return "", pl.fail("inputs", "together with their names, the files exceed the limit of %s; leave some out", quantity.BytesText(pl.inputRoom()))
 	}
-	p.Spec.Inputs = append(p.Spec.Inputs, p.input(archivePath, a.Blob, a.pieces))
+	p.Spec.Inputs = append(p.Spec.Inputs, p.input(archivePath, a))
 	return archivePath, nil
 }
 
@@ -130,15 +130,10 @@ func (pl *planner) archive(ctx context.Context, inputs []InputFile, count counte
 		source = bytes.NewReader(kept.Bytes())
 	}
 	open := func(context.Context) (io.ReadCloser, error) {
-		return openArchive{io.NewSectionReader(source, 0, size)}, nil
+		return fileSection{io.NewSectionReader(source, 0, size), io.NopCloser(nil)}, nil
 	}
 	return hashed{Blob{Digest: sum.Digest(), Size: size, What: fmt.Sprintf("%d input files", len(inputs)), open: open}, pieces.List()}, nil
 }
-
-// openArchive is like io.NopCloser, but keeps ReadAt.
-type openArchive struct{ *io.SectionReader }
-
-func (openArchive) Close() error { return nil }
 
 // archiveReader reads an archive from the files that it is made of, opening one file at a time.
 type archiveReader struct {

@@ -98,7 +98,7 @@ func (f *JobFile) PlanEnvironment(ctx context.Context) (*Plan, error) {
 }
 
 // planEnvironment makes the environment the job's program, and adds the lock and the scripts as inputs.
-func (pl *planner) planEnvironment(ctx context.Context, p *Plan) (Blob, uint16, error) {
+func (pl *planner) planEnvironment(ctx context.Context, p *Plan) error {
 	e, job := pl.environment, pl.job()
 	manifest := p.addImage(&e.Image, "the environment", "")
 	e.Warnings = nil // other steps need not repeat them
@@ -112,5 +112,6 @@ func (pl *planner) planEnvironment(ctx context.Context, p *Plan) (Blob, uint16, 
 	if to := p.Spec.Reduce; err == nil && pl.reducesInImage() {
 		err = pl.attach(ctx, p, job.Reduce, nil, &to.Args, &to.Inputs)
 	}
-	return manifest, e.Meter, err
+	pl.addVersion(p, pl.App, manifest, e.Meter)
+	return err
 }

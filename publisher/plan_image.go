@@ -10,17 +10,18 @@ import (
 )
 
 // planImage makes the job's own image its program.
-func (pl *planner) planImage(ctx context.Context, p *Plan, tell func(read, all int64)) (_ Blob, _ uint16, err error) {
+func (pl *planner) planImage(ctx context.Context, p *Plan, tell func(read, all int64)) error {
 	digest := func(path string) task.Digest {
-		blob, _, _ := fileBlob(ctx, "", path, maxTaskInputs, func(int) {}) // planInputs reports errors
+		blob, _ := fileBlob(ctx, "", path, maxTaskInputs, func(int) {}) // planInputs reports errors
 		return blob.Digest
 	}
-	p.image, err = readImage(ctx, pl.job(), digest, tell)
+	image, err := readImage(ctx, pl.job(), digest, tell)
 	if err != nil {
-		return Blob{}, 0, err
+		return err
 	}
-	p.Spec.Args = p.image.Args
-	return p.addImage(p.image, "image "+pl.Image, pl.local(pl.Image)), p.image.Meter, nil
+	pl.addVersion(p, pl.App, p.addImage(image, "image "+pl.Image, pl.local(pl.Image)), image.Meter)
+	p.Spec.Args, p.Versions[0].image = image.Args, image
+	return nil
 }
 
 // addImage adds an image's layers and warnings to the plan, and returns its manifest.

@@ -48,7 +48,7 @@ func (f *JobFile) OutputDirs(ctx context.Context, inputs []string) (dirs, warnin
 	return f.outputDirs(ctx, scriptsOf(f.job()), inputs)
 }
 
-func (f *JobFile) outputDirs(ctx context.Context, script software.Layout, inputs []string) (dirs, warnings []string) {
+func (f *JobFile) outputDirs(ctx context.Context, script software.Scripts, inputs []string) (dirs, warnings []string) {
 	dirs, warnings = script.OutputDirs(ctx, inputs, isFetched)
 	return dirs, append(backslashWarnings(append(f.values(), script.Literals(ctx)...), inputs), warnings...)
 }

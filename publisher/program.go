@@ -199,23 +199,22 @@ func openInput(path string, limit int64) (*os.File, localFile, error) {
 }
 
 // fileBlob hashes a file of limit bytes at most, and its pieces, in one pass. count is told what was read.
-func fileBlob(ctx context.Context, what, path string, limit int64, count counter) (Blob, task.PieceList, error) {
+func fileBlob(ctx context.Context, what, path string, limit int64, count counter) (hashed, error) {
 	f, local, err := openInput(path, limit)
 	if err != nil {
-		return Blob{}, nil, err
+		return hashed{}, err
 	}
 	defer f.Close()
 	sum, pieces := hashing.New(), task.PieceLister{}
 	n, err := io.CopyBuffer(io.MultiWriter(sum, &pieces, count), io.LimitReader(pace.Interruptible(ctx, f), local.size+1), make([]byte, copyBuffer))
 	if err != nil {
-		return Blob{}, nil, err
+		return hashed{}, err
 	}
 	if n != local.size {
-		return Blob{}, nil, fmt.Errorf("%w: it was originally %d bytes", ErrFileChanged, local.size)
+		return hashed{}, fmt.Errorf("%w: it was originally %d bytes", ErrFileChanged, local.size)
 	}
-	return Blob{Digest: sum.Digest(), Size: n, What: what, File: path, open: func(context.Context) (io.ReadCloser, error) {
-		return local.reopen()
-	}}, pieces.List(), nil
+	open := func(context.Context) (io.ReadCloser, error) { return local.reopen() }
+	return hashed{Blob{Digest: sum.Digest(), Size: n, What: what, File: path, open: open}, pieces.List()}, nil
 }
 
 // copyBuffer is how much of a file is in memory at a time, in bytes.

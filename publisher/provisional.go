@@ -110,8 +110,7 @@ func (f *fetcher) listProvisional(results resultWalk) (*ManifestProvisional, err
 			listed[l.Index] = l.Output
 			return encodeLine(out, l)
 		})
-		err = cmp.Or(err, out.Flush())
-		if err != nil {
+		if err := cmp.Or(err, out.Flush()); err != nil {
 			return err
 		}
 		return f.removeUnlisted(listed)
@@ -187,13 +186,13 @@ func (f *fetcher) open(ctx context.Context, w wanted) (io.ReadCloser, error) {
 }
 
 // provisional checks the results that were not final against the manifest, and their outputs against them.
-func (v *verifier) provisional(ctx context.Context, m *Manifest, expected map[string]bool) error {
+func (v *verifier) provisional(ctx context.Context, m *Manifest) error {
 	if m.Provisional == nil {
 		return nil
 	}
-	expected[provisionalLinesName] = true
+	v.expected[provisionalLinesName] = true
 	files, size := v.report.Files, v.report.Bytes
-	c := &outputCheck{verifier: v, outputs: outputs{folder: provisionalFolder}, expected: expected}
+	c := &outputCheck{verifier: v, outputs: outputs{folder: provisionalFolder}}
 	t, whole := v.results(ctx, &ManifestLevel{Tasks: m.Levels[0].Tasks, Results: provisionalLinesName, Digest: m.Provisional.Digest}, c, nil)
 	if whole && t.released != m.Provisional.Count {
 		v.report.add(provisionalLinesName, "contains %d results, but the manifest says %d", t.released, m.Provisional.Count)

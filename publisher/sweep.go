@@ -130,9 +130,8 @@ func (p *Plan) Extend(rows []table.Row, more task.Split, blobs table.Blobs) ([]*
 		return nil, nil
 	}
 	all.Seal()
-	split := SplitFile{Kind: task.SplitTable, Table: &TableFile{File: "of the sweep", read: all}}
-	next.Spec.Split = split.split()
-	next.add(split.blobs()...)
+	next.Spec.Split = task.Split{Kind: task.SplitTable, Table: &all.Table}
+	next.addPages("of the sweep", &all)
 	return []*Plan{next}, nil
 }
 

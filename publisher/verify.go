@@ -66,14 +66,15 @@ func Verify(ctx context.Context, dir string, options VerifyOptions) (*Report, er
 }
 
 type verifier struct {
-	root   *os.Root
-	report *Report
+	root     *os.Root
+	report   *Report
+	expected map[string]bool // the names that belong at the top of the directory
 }
 
 func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) error {
 	spec := v.specification(m)
 	evidence := v.evidenceOf(m, spec, &options)
-	expected := map[string]bool{
+	v.expected = map[string]bool{
 		manifestName: true, specName: true, sheavesName: m.Evidence != nil, keysName: m.Evidence != nil, errataName: m.Errata != nil, errataLinesName: m.Errata != nil,
 	}
 	all := outputsOf(m.Spec.Collect, uint8(len(m.Levels)), m.onlyReduced())
@@ -83,11 +84,11 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 	var tallies []*tally
 	for i := range m.Levels {
 		l := &m.Levels[i]
-		expected[l.Results] = true
+		v.expected[l.Results] = true
 		var c *outputCheck
 		for _, o := range all {
 			if o.level == l.Level {
-				c = &outputCheck{verifier: v, outputs: o, expected: expected}
+				c = &outputCheck{verifier: v, outputs: o}
 				defer c.close()
 			}
 		}
@@ -112,19 +113,20 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 	if len(tallies) == len(m.Levels) {
 		v.sites(m, tallies)
 	}
-	if err := v.provisional(ctx, m, expected); err != nil {
+	if err := v.provisional(ctx, m); err != nil {
 		return err
 	}
-	v.checkLock(ctx, spec, expected)
-	if err := v.table(ctx, m, spec, expected); err != nil {
+	v.checkLock(ctx, spec)
+	if err := v.table(ctx, m, spec); err != nil {
 		return err
 	}
-	if err := v.retries(ctx, m, spec, expected); err != nil {
+	if err := v.retries(ctx, m, spec); err != nil {
 		return err
 	}
 	v.known(manifestName, "result", options.ResultRoot, m.ResultRoot)
 	v.known(manifestName, "reduce", options.ReduceRoot, m.ReduceRoot)
-	return v.extras(expected)
+	v.extras(v.expected)
+	return nil
 }
 
 // known compares a root with what is known from elsewhere. That the root follows from the results was checked before.
@@ -231,11 +233,11 @@ func showRoot(d task.Digest) string {
 }
 
 // extras names what lies in the folder and does not belong there.
-func (v *verifier) extras(expected map[string]bool) error {
+func (v *verifier) extras(expected map[string]bool) {
 	entries, err := readFolder(v.root, ".")
 	if err != nil {
 		v.unreadable(".", err)
-		return nil
+		return
 	}
 	for _, e := range entries {
 		switch name := e.Name(); {
@@ -246,7 +248,6 @@ func (v *verifier) extras(expected map[string]bool) error {
 			v.report.add(name, "expected a directory, found %s", kindOf(e.Type()))
 		}
 	}
-	return nil
 }
 
 func (v *verifier) extra(name string, e fs.DirEntry) {

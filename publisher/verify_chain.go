@@ -125,7 +125,8 @@ func (v *chainVerifier) run(ctx context.Context) error {
 		v.report.Files, v.report.Bytes = files, size // copies do not count
 	}
 	failedLocally := m.Cluster == task.ClusterID{} && (m.State != stateDone || v.report.Errors+v.report.Failed+v.report.Unreduced > 0)
-	return v.extras(map[string]bool{chainManifestName: true, chainSpecName: true, stepsName: true, resultName: len(result) > 0, earlierName: failedLocally})
+	v.extras(map[string]bool{chainManifestName: true, chainSpecName: true, stepsName: true, resultName: len(result) > 0, earlierName: failedLocally})
+	return nil
 }
 
 // job verifies one job by itself.

@@ -20,7 +20,6 @@ import (
 type outputCheck struct {
 	*verifier
 	outputs
-	expected map[string]bool // names at the top of the folder
 
 	stdout *os.File // nil before it is needed, and where it cannot be read
 	opened bool

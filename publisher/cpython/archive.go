@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -170,12 +171,7 @@ func (t Tools) keep(key string, b []byte) {
 	if t.Cache == "" || os.MkdirAll(dir, 0o700) != nil {
 		return
 	}
-	old, _ := os.ReadDir(dir)
-	for _, e := range old {
-		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > keptFor {
-			_ = os.Remove(filepath.Join(dir, e.Name()))
-		}
-	}
+	userdir.Prune(dir, "*", 0, keptFor)
 	sum := task.Sum(b)
 	_ = fsutil.WriteFileAtomic(filepath.Join(dir, key), append(sum[:], b...), 0o600)
 }

@@ -14,22 +14,16 @@ import (
 
 // Scripts is an add-on's view of one job. Every job has one, even if none of its programs is a script.
 type Scripts interface {
-	Bundler
-	Layout
-	Adviser
-}
-
-// Bundler decides where a job's scripts run, and collects what they need there.
-type Bundler interface {
+	// Parser reads the arguments that the main program declares.
+	Parser(ctx context.Context) Parser
 	// BuildEnvironment returns the job's environment, or nil if it runs without one. tryWebAssembly returns the error
 	// that planning the job for the WebAssembly runtime would give.
 	BuildEnvironment(ctx context.Context, tryWebAssembly func(context.Context) error) (*Environment, error)
 	// Bundle checks a program against a WebAssembly runtime, or against the job's environment if runtime is nil.
 	Bundle(ctx context.Context, p Program, runtime []byte) (Bundle, error)
-}
 
-// Layout predicts which paths and variables a job's script uses. inputs are the paths of a task's files under /in.
-type Layout interface {
+	// The next methods predict which paths and variables the script uses. inputs are paths under /in.
+
 	// Literals returns the strings in the script, in double quotes.
 	Literals(ctx context.Context) []string
 	// OutputDirs returns the directories that tasks start with. It ignores the local ones for which skip is true.
@@ -40,10 +34,8 @@ type Layout interface {
 	SetupWarnings(ctx context.Context, spec *task.JobSpec) []string
 	// Outputs says where the script's files belong when they are gathered.
 	Outputs(ctx context.Context) Outputs
-}
 
-// Adviser says how to get software that the WebAssembly runtime lacks. Its methods return "" if they have no advice.
-type Adviser interface {
+	// These two say how to get software that the WebAssembly runtime lacks, or return "".
 	ImportAdvice(ctx context.Context, stderr string) string
 	PackagesAdvice(err error) string
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -150,11 +150,7 @@ func (f *Report) adviseOnScript(file *publisher.JobFile) {
 	if raised("FileNotFoundError") {
 		f.Advice.add("Tasks can see only the files listed in the job file, as in inputs: [data.csv].")
 	}
-	path := file.Program
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(file.Dir, path)
-	}
-	if source, err := os.ReadFile(path); err == nil && f.Fit && f.Seconds.Most >= worthSaving && !DefinesSteps.Match(source) {
+	if source, err := os.ReadFile(software.Local(file.Dir, file.Program)); err == nil && f.Fit && f.Seconds.Most >= worthSaving && !DefinesSteps.Match(source) {
 		f.Advice.addf("An interrupted task restarts from the beginning. To make it resumable, %s.", HowToSaveScript)
 	}
 }

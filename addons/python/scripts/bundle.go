@@ -17,7 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
-// Bundle implements software.Bundler.
+// Bundle implements software.Scripts.
 func (j *Job) Bundle(ctx context.Context, p software.Program, runtime []byte) (b software.Bundle, err error) {
 	native := runtime == nil
 	packages, err := software.Once(j.Memo, func() (cpython.Archive, error) {
@@ -25,7 +25,7 @@ func (j *Job) Bundle(ctx context.Context, p software.Program, runtime []byte) (b
 			return j.localPackages(ctx)
 		}
 		return j.Python.Pack(ctx, runtime, j.Dir, j.Packages)
-	}, "packages", native, j.Runtime, j.Python.Stack, j.Packages)
+	}, "packages", native, j.Runtime, j.Python.Stack, j.Dir, j.Packages)
 	if err != nil {
 		return b, cmp.Or(ctx.Err(), j.packagesError(err))
 	}

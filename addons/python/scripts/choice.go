@@ -15,7 +15,7 @@ import (
 
 const runtimeVersions = "Python " + cpython.PythonVersion + " and numpy " + cpython.NumpyVersion
 
-// BuildEnvironment implements software.Bundler.
+// BuildEnvironment implements software.Scripts.
 func (j *Job) BuildEnvironment(ctx context.Context, tryWebAssembly func(context.Context) error) (*software.Environment, error) {
 	spec, err := j.chooseEnvironment(ctx, tryWebAssembly)
 	if err != nil || spec == nil {

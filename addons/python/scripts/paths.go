@@ -14,7 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Literals implements software.Layout.
+// Literals implements software.Scripts.
 func (j *Job) Literals(ctx context.Context) []string {
 	return pysource.Literal.FindAllString(j.code(ctx), -1)
 }
@@ -46,7 +46,7 @@ func (j *Job) OutputDirs(ctx context.Context, inputs []string, skip func(dir str
 	return found.Dirs, warnings
 }
 
-// Outputs implements software.Layout. It returns the zero value unless the script is in a subdirectory of j.Dir.
+// Outputs implements software.Scripts. It returns the zero value unless the script is in a subdirectory of j.Dir.
 func (j *Job) Outputs(ctx context.Context) (out software.Outputs) {
 	dir, err := filepath.Rel(j.Dir, filepath.Dir(j.Local(j.Main.Name)))
 	if err != nil || dir == "." || !filepath.IsLocal(dir) {

@@ -10,7 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// SetupWarnings implements software.Layout.
+// SetupWarnings implements software.Scripts.
 func (j *Job) SetupWarnings(ctx context.Context, spec *task.JobSpec) (warnings []string) {
 	if !j.InheritsInputs && !j.Calls { // the Python package reports on its own calls
 		warnings = j.unsetWarnings(j.code(ctx), spec.Parameters())
