@@ -170,9 +170,9 @@ func (a *Assembly) openAPI() {
 
 	if p.Addons != nil {
 		a.hooks = p.Addons.Attach(addon.Core{
-			Cluster: id.Cluster, URL: id.URL, Dir: p.Dir, Node: a.Node, Members: a.members, Log: log, Public: public, Views: reader,
+			Cluster: id.Cluster, URL: id.URL, Dir: p.Dir, Node: a.Node, Members: a.members, Log: log, Public: public, Outputs: uploaded, Views: reader,
 			Forward: forwarder, Requests: signed, Uploads: receiver, API: a.api, OpenAPI: httpapi.OpenAPI, Refusal: a.refusal, Logger: logger,
-			ServerPin: p.Front.ServerPin, Signer: a.api.Signer, SeesDetails: a.seesDetails,
+			ServerPin: p.Front.ServerPin, Signer: a.api.Signer, OperatorOnly: a.api.OperatorOnly, SeesDetails: a.seesDetails,
 		})
 	}
 	signed.Checks = a.hooks.Checks

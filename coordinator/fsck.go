@@ -8,10 +8,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/sheafgrid/sheaf/coordinator/backup"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -136,8 +136,8 @@ func (f *checkup) blobs(ctx context.Context, in consensus.Inspection) error {
 	if err != nil {
 		return err
 	}
-	needed := &backup.Lookup{Stores: backup.Stores{Public: public, Outputs: &withLog{tiered.New(small, large), in.Carried}}, Wrong: f.note}
-	if err := backup.Walk(ctx, in.State, needed); err != nil {
+	needed := &inventory.Lookup{Stores: inventory.Stores{Public: public, Outputs: &withLog{tiered.New(small, large), in.Carried}}, Wrong: f.note}
+	if err := inventory.Walk(ctx, in.State, needed); err != nil {
 		return err
 	}
 	members := 0

@@ -17,8 +17,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/backup"
+	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
-	"github.com/sheafgrid/sheaf/coordinator/backup"
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/lab/bench"
@@ -254,7 +255,7 @@ func readAllThrough(t *testing.T, b *bench.LoadedCluster, p *processes.Process) 
 			t.Fatal(err)
 		}
 	}
-	if _, err := backup.Take(t.Context(), admin.New(account.New(r, key)), filepath.Join(b.Dir, "through.backup"), nil); err != nil {
+	if _, err := backupfile.Take(t.Context(), backup.Source{Client: admin.New(account.New(r, key))}, filepath.Join(b.Dir, "through.backup"), nil); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
@@ -17,9 +18,11 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
+	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -37,6 +40,7 @@ type Set interface {
 type Node interface {
 	requests.Node
 	Status() consensus.Status
+	Freeze() (index uint64, frozen *state.Frozen)
 }
 
 // Core holds the parts of a node that add-ons may use.
@@ -48,6 +52,7 @@ type Core struct {
 	Members  *members.Members
 	Log      *ledgerlog.Log
 	Public   blobs.Part
+	Outputs  archive.Blobs // includes results that have not been released
 	Views    *views.Reader
 	Forward  *forward.Forwarder
 	Requests *requests.Server
@@ -57,9 +62,10 @@ type Core struct {
 	Refusal  answer.Refuser
 	Logger   *slog.Logger
 
-	ServerPin   func() task.Digest           // returns the fingerprint of this node's TLS key, or zero if clients need none
-	Signer      func(*http.Request) task.Key // returns the key that signed a GET request, or zero
-	SeesDetails func(*http.Request) bool     // reports whether a visitor may see the operator's details about the nodes
+	ServerPin    func() task.Digest                       // returns the fingerprint of this node's TLS key, or zero if clients need none
+	Signer       func(*http.Request) task.Key             // returns the key that signed a GET request, or zero
+	OperatorOnly func(*http.Request, protocol.Role) error // refuses a request unless an operator with that role signed it
+	SeesDetails  func(*http.Request) bool                 // reports whether a visitor may see the operator's details about the nodes
 }
 
 // Hooks are what add-ons contribute to a node. Every field is optional.

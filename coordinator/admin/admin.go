@@ -1,5 +1,5 @@
-// Package admin is the operator's client for a running cluster. It changes the membership, looks up accounts and
-// machines, and reads the data for backups. It prints nothing, and is not an API.
+// Package admin is the operator's client for a running cluster. It changes the membership, and looks up accounts and
+// machines. It prints nothing, and is not an API.
 package admin
 
 import (

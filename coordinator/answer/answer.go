@@ -124,3 +124,15 @@ func (s stream) Write(p []byte) (int, error) {
 	_ = http.NewResponseController(s.w).SetWriteDeadline(time.Now().Add(StallTimeout)) // connections in tests have no deadlines
 	return s.w.Write(p)
 }
+
+// SendBlob sends a blob as an attachment, since its content is untrusted. If opening it failed, it returns the refusal.
+func SendBlob(w http.ResponseWriter, r *http.Request, what string, digest task.Digest, b storage.Blob, err error) error {
+	if err != nil {
+		w.Header().Del("Cache-Control")
+		return Unreadable(what, digest, err)
+	}
+	defer b.Close()
+	w.Header().Set("ETag", `"`+digest.String()+`"`)
+	SendFile(w, r, io.NewSectionReader(b, 0, b.Size()))
+	return nil
+}

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"errors"
-	"io"
 	"net/http"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
@@ -23,7 +22,7 @@ func (s *Server) serveBlob(w http.ResponseWriter, r *http.Request) error {
 		return b.Close()
 	}
 	w.Header().Set("Cache-Control", answer.Immutable)
-	return sendBlob(w, r, "blob", digest, b, err)
+	return answer.SendBlob(w, r, "blob", digest, b, err)
 }
 
 // servePart returns the handler for parts of public blobs, which is how volunteers download.
@@ -47,18 +46,6 @@ func (s *Server) servePart() answer.Handler {
 		}
 		return answer.Unreadable("blob", q.Blob, sender.Send(w, q, b))
 	}
-}
-
-// sendBlob sends a blob as an attachment, since its content is untrusted. If opening it failed, it returns the refusal.
-func sendBlob(w http.ResponseWriter, r *http.Request, what string, digest task.Digest, b storage.Blob, err error) error {
-	if err != nil {
-		w.Header().Del("Cache-Control")
-		return answer.Unreadable(what, digest, err)
-	}
-	defer b.Close()
-	w.Header().Set("ETag", `"`+digest.String()+`"`)
-	answer.SendFile(w, r, io.NewSectionReader(b, 0, b.Size()))
-	return nil
 }
 
 // sendDirect redirects a client that can follow to a public blob, and reports whether it did.

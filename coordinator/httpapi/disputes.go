@@ -45,7 +45,7 @@ func (s *Server) serveState(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if !s.Views.Settles(s.Signer(r), want.Attempt) {
-		if err := s.operatorOnly(r, protocol.RoleModerator); err != nil {
+		if err := s.OperatorOnly(r, protocol.RoleModerator); err != nil {
 			return err
 		}
 	}
@@ -56,7 +56,7 @@ func (s *Server) serveState(w http.ResponseWriter, r *http.Request) error {
 	if errors.Is(err, storage.ErrNotFound) {
 		return s.askFor(want)
 	}
-	return sendBlob(w, r, "state", want.Digest, b, err)
+	return answer.SendBlob(w, r, "state", want.Digest, b, err)
 }
 
 const askAgain = 2000 // when to ask again for a state, in milliseconds: hosts call every second or two

@@ -43,8 +43,8 @@ func (s *Server) ofOperator(needed protocol.Role, read answer.Reading) answer.Re
 	}
 }
 
-// operatorOnly rejects a request unless an operator with the given role has signed it. It works on followers too.
-func (s *Server) operatorOnly(r *http.Request, needed protocol.Role) error {
+// OperatorOnly rejects a request unless an operator with the given role has signed it. It works on followers too.
+func (s *Server) OperatorOnly(r *http.Request, needed protocol.Role) error {
 	key := s.Signer(r)
 	switch role := s.role(key); {
 	case role >= needed:

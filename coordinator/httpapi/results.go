@@ -95,7 +95,7 @@ func (s *Server) serveOutput(w http.ResponseWriter, r *http.Request) error {
 		return protocol.Refuse(protocol.CodeNotFound, "task %d has %d files, so the file number is out of range", index, len(list))
 	}
 	b, err := s.Views.Archive.OpenOutput(r.Context(), l.Stage, index, list[file].Digest)
-	return sendBlob(w, r, "output", list[file].Digest, b, err)
+	return answer.SendBlob(w, r, "output", list[file].Digest, b, err)
 }
 
 func (s *Server) errata(r *http.Request) (any, error) {

@@ -20,16 +20,13 @@ const (
 func (s *Server) routes() answer.Routes {
 	fresh, local := s.Forward.Fresh, s.Forward.Local
 	routes := answer.Routes{
-		"POST " + protocol.PathRequests:                             answer.Always(s.Requests.ServeHTTP),
-		"PUT " + protocol.PathBlobs + "{digest}":                    s.Uploads.ServeBlob,
-		"PUT " + protocol.PathOutputs + "{attempt}/{digest}":        s.Uploads.ServeOutput,
-		"POST " + protocol.PathOperatorBlobs + "{area}/batch/{sum}": s.serveOperatorBatch,
-		"POST " + protocol.PathBackups + "{entry}":                  s.serveBackupMade,
+		"POST " + protocol.PathRequests:                      answer.Always(s.Requests.ServeHTTP),
+		"PUT " + protocol.PathBlobs + "{digest}":             s.Uploads.ServeBlob,
+		"PUT " + protocol.PathOutputs + "{attempt}/{digest}": s.Uploads.ServeOutput,
 	}
 	for path, serve := range map[string]answer.Handler{
 		pathJob + "/spec":                          fresh(s.serveSpec),
 		pathLevel + "/tasks/{index}/files/{file}":  fresh(s.serveOutput),
-		protocol.PathSnapshot:                      fresh(s.serveSnapshot),
 		protocol.PathStates + "{attempt}/{digest}": fresh(s.serveState),
 
 		protocol.PathLog + "checkpoint":     fresh(asText(func(*http.Request) ([]byte, error) { return s.Log.Checkpoint() })),
@@ -38,10 +35,9 @@ func (s *Server) routes() answer.Routes {
 		protocol.PathLog + "key":            local(asText(s.logKey)),
 		protocol.PathLog + "tile/{path...}": s.serveTile,
 
-		protocol.PathBlobs + "{digest}":                s.serveBlob,
-		protocol.PartPattern:                           s.servePart(),
-		protocol.PathBlobs + "{digest}/held":           answer.JSON(s.held),
-		protocol.PathOperatorBlobs + "{area}/{digest}": s.serveOperatorBlob,
+		protocol.PathBlobs + "{digest}":      s.serveBlob,
+		protocol.PartPattern:                 s.servePart(),
+		protocol.PathBlobs + "{digest}/held": answer.JSON(s.held),
 
 		protocol.PathCluster: s.serveCluster,
 		protocol.PathNode:    answer.JSON(answer.Plain(func() any { return s.Node.Status().NodeView })),

@@ -1,5 +1,5 @@
-// Package httpapi routes the HTTP requests of a coordinator's clients, and serves the API for reading: JSON, blobs, the
-// public log and backups. Its handlers parse a request, authenticate the reader, and encode what package views returns.
+// Package httpapi routes the HTTP requests of a coordinator's clients, and serves the API for reading: JSON, blobs and
+// the public log. Its handlers parse a request, authenticate the reader, and encode what package views returns.
 //
 // Signed requests go to package requests, and uploads to package uploads. routes.go lists the core's routes, and says
 // which ones the leader must answer. Add-ons mount further routes.
@@ -51,13 +51,12 @@ type Config struct {
 // Server is the http.Handler for clients, publishers and browsers.
 type Server struct {
 	Config
-	mux     http.ServeMux
-	backups chan struct{} // semaphore for snapshots that are being sent
+	mux http.ServeMux
 }
 
 // New returns a Server.
 func New(cfg Config) *Server {
-	s := &Server{Config: cfg, backups: make(chan struct{}, maxSnapshots)}
+	s := &Server{Config: cfg}
 	s.Mount(s.routes())
 	return s
 }

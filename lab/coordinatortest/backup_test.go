@@ -14,7 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/sheafgrid/sheaf/coordinator/backup"
+	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/lab/slow"
@@ -70,7 +71,7 @@ func (s *source) Snapshot(context.Context) (uint64, io.ReadCloser, error) {
 	return binary.BigEndian.Uint64(index[:]), res.Body, err
 }
 
-func (s *source) Batch(_ context.Context, needed []backup.Needed, fn func(int, []byte) error) error {
+func (s *source) Batch(_ context.Context, needed []inventory.Needed, fn func(int, []byte) error) error {
 	if s.asked += len(needed); s.fail > 0 && s.asked > s.fail {
 		return errBroken
 	}
@@ -86,7 +87,7 @@ func (s *source) Batch(_ context.Context, needed []backup.Needed, fn func(int, [
 	return protocol.ReadBatch(res.Body, storage.MaxSmallSize, fn)
 }
 
-func (s *source) Blob(_ context.Context, area backup.Area, d task.Digest) (int64, io.ReadCloser, error) {
+func (s *source) Blob(_ context.Context, area inventory.Area, d task.Digest) (int64, io.ReadCloser, error) {
 	s.asked++
 	res, err := s.do(http.MethodGet, protocol.OperatorBlobPath(area.String(), d), nil)
 	if err != nil {
@@ -152,11 +153,11 @@ func TestBackupIsWholeOrFoundOut(t *testing.T) {
 		path := filepath.Join(dir, "a.backup")
 
 		stranger := &source{c: c, reader: c.NewParty(1)}
-		if _, err := backup.Take(t.Context(), stranger, path, nil); err == nil || !strings.Contains(err.Error(), "is not an operator of this cluster") {
+		if _, err := backupfile.Take(t.Context(), stranger, path, nil); err == nil || !strings.Contains(err.Error(), "is not an operator of this cluster") {
 			t.Errorf("somebody else: got %v", err)
 		}
 		src := &source{c: c, reader: c.Operator(), fail: 700}
-		if _, err := backup.Take(t.Context(), src, path, nil); !errors.Is(err, errBroken) {
+		if _, err := backupfile.Take(t.Context(), src, path, nil); !errors.Is(err, errBroken) {
 			t.Fatalf("got %v, want that the network broke", err)
 		}
 		if _, err := os.Stat(path); err == nil {
@@ -164,7 +165,7 @@ func TestBackupIsWholeOrFoundOut(t *testing.T) {
 		}
 		first := src.asked
 		src.fail, src.asked = 0, 0
-		m, err := backup.Take(t.Context(), src, path, nil)
+		m, err := backupfile.Take(t.Context(), src, path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -173,7 +174,7 @@ func TestBackupIsWholeOrFoundOut(t *testing.T) {
 			t.Errorf("the manifest is %+v, the cluster is at entry %d with state %s", m, index, digest.Short())
 		}
 		again := &source{c: c, reader: c.Operator()}
-		if _, err := backup.Take(t.Context(), again, filepath.Join(dir, "b.backup"), nil); err != nil {
+		if _, err := backupfile.Take(t.Context(), again, filepath.Join(dir, "b.backup"), nil); err != nil {
 			t.Fatal(err)
 		}
 		t.Logf("%d blobs asked for before it broke, %d afterwards, %d at once", first, src.asked, again.asked)
@@ -196,18 +197,18 @@ func damaged(t *testing.T, path string) {
 		if err := os.WriteFile(other, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := backup.Check(t.Context(), other); !errors.Is(err, want) || !strings.Contains(err.Error(), other) {
+		if _, _, err := backupfile.Check(t.Context(), other); !errors.Is(err, want) || !strings.Contains(err.Error(), other) {
 			t.Errorf("%s: got %v, want %v", what, err, want)
 		}
 	}
 	for i := range 24 {
 		n := len(whole) * i / 24
-		try(whole[:n], backup.ErrCut, fmt.Sprintf("cut to %d of %d bytes", n, len(whole)))
+		try(whole[:n], backupfile.ErrCut, fmt.Sprintf("cut to %d of %d bytes", n, len(whole)))
 		b := bytes.Clone(whole)
 		b[n] ^= 1 << (i % 8)
-		try(b, backup.ErrDamaged, fmt.Sprintf("byte %d changed", n))
+		try(b, backupfile.ErrDamaged, fmt.Sprintf("byte %d changed", n))
 	}
-	try(whole[:len(whole)-1], backup.ErrCut, "the last byte missing")
-	try(append(bytes.Clone(whole), 0), backup.ErrDamaged, "a byte more")
-	try([]byte("something else altogether"), backup.ErrDamaged, "another file")
+	try(whole[:len(whole)-1], backupfile.ErrCut, "the last byte missing")
+	try(append(bytes.Clone(whole), 0), backupfile.ErrDamaged, "a byte more")
+	try([]byte("something else altogether"), backupfile.ErrDamaged, "another file")
 }

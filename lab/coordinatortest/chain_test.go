@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/backup"
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -196,11 +196,11 @@ func TestCancellingEndsAllRoundsAndWhatComesAfter(t *testing.T) {
 
 // needs notes the blobs that a backup takes.
 type needs struct {
-	backup.Library
+	inventory.Library
 	blobs []task.Digest
 }
 
-func (n *needs) Take(_ context.Context, needed []backup.Needed) error {
+func (n *needs) Take(_ context.Context, needed []inventory.Needed) error {
 	for _, blob := range needed {
 		n.blobs = append(n.blobs, blob.Digest)
 	}
@@ -219,7 +219,7 @@ func TestInputsOfStepsThatWaitAreKept(t *testing.T) {
 		id := p.SubmitChain(step(t, "first", "x", "", 0), later)
 		var backedUp needs
 		c.Leader().State(func(s *state.State) {
-			if err := backup.Walk(t.Context(), s, &backedUp); err != nil || !slices.Contains(backedUp.blobs, task.Sum(data)) {
+			if err := inventory.Walk(t.Context(), s, &backedUp); err != nil || !slices.Contains(backedUp.blobs, task.Sum(data)) {
 				t.Errorf("a backup lacks the input: %v", err)
 			}
 		})

@@ -9,7 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/backup"
+	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
@@ -45,7 +46,7 @@ type asking struct {
 	wanted map[task.Digest]bool
 }
 
-func (a asking) Batch(ctx context.Context, needed []backup.Needed, fn func(int, []byte) error) error {
+func (a asking) Batch(ctx context.Context, needed []inventory.Needed, fn func(int, []byte) error) error {
 	for _, n := range needed {
 		a.wanted[n.Digest] = true
 	}
@@ -81,7 +82,7 @@ func TestPublicLogIsKept(t *testing.T) {
 			t.Errorf("the bundle is on %d nodes two days later, want a majority", public)
 		}
 		src := asking{&source{c: c, reader: c.Operator()}, map[task.Digest]bool{}}
-		if _, err := backup.Take(t.Context(), src, filepath.Join(t.TempDir(), "a.backup"), nil); err != nil || !src.wanted[bundle] {
+		if _, err := backupfile.Take(t.Context(), src, filepath.Join(t.TempDir(), "a.backup"), nil); err != nil || !src.wanted[bundle] {
 			t.Errorf("the bundle is in the backup: %v, %v", src.wanted[bundle], err)
 		}
 

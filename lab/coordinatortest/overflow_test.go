@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/backup"
+	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
@@ -148,10 +148,10 @@ func TestStuckHostPinsNoChunk(t *testing.T) {
 			t.Errorf("%d results were fetched, want the %d that do not drag on", got, early)
 		}
 		path := filepath.Join(t.TempDir(), "a.backup")
-		if _, err := backup.Take(t.Context(), &source{c: c, reader: c.Operator()}, path, nil); err != nil {
+		if _, err := backupfile.Take(t.Context(), &source{c: c, reader: c.Operator()}, path, nil); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := backup.Check(t.Context(), path); err != nil {
+		if _, _, err := backupfile.Check(t.Context(), path); err != nil {
 			t.Error(err)
 		}
 		later(t, c, 25*time.Hour)
@@ -176,7 +176,7 @@ func TestStuckHostPinsNoChunk(t *testing.T) {
 		if lost, twice, err := c.Lost(id, a, b, stuck); lost+twice > 0 {
 			t.Errorf("%d lost, %d credited twice: %v", lost, twice, err)
 		}
-		if _, err := backup.Take(t.Context(), &source{c: c, reader: c.Operator()}, filepath.Join(t.TempDir(), "b.backup"), nil); err != nil {
+		if _, err := backupfile.Take(t.Context(), &source{c: c, reader: c.Operator()}, filepath.Join(t.TempDir(), "b.backup"), nil); err != nil {
 			t.Error(err)
 		}
 		for range 2 { // what was sealed since is collected

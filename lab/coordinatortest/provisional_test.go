@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/backup"
+	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -74,9 +74,9 @@ func monthsLater(c *coordinatortest.Cluster) {
 func outputsInBackup(t *testing.T, c *coordinatortest.Cluster) int {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "a.backup")
-	m, err := backup.Take(t.Context(), &source{c: c, reader: c.Operator()}, path, nil)
+	m, err := backupfile.Take(t.Context(), &source{c: c, reader: c.Operator()}, path, nil)
 	if err == nil {
-		_, _, err = backup.Check(t.Context(), path)
+		_, _, err = backupfile.Check(t.Context(), path)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/sheafgrid/sheaf/addons/backup/backupapi"
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
 	"github.com/sheafgrid/sheaf/addons/commons/forecasts"
 	"github.com/sheafgrid/sheaf/addons/commons/grids"
@@ -21,8 +22,8 @@ import (
 	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
-// Addons is an addon.Set with the website, the BOINC gateway, lending, forecasts, carbon data and container images.
-// The zero value is ready to use.
+// Addons is an addon.Set with the website, the BOINC gateway, lending, forecasts, carbon data, container images and
+// backups. The zero value is ready to use.
 type Addons struct {
 	Downloads   *download.Offer // the files that /give offers, if any; the caller closes them
 	BOINC       *gateway.Config // if nil, BOINC clients are served only once the cluster has an application
@@ -54,7 +55,7 @@ func (a Addons) Attach(core addon.Core) addon.Hooks {
 	website.BOINC = boinc
 
 	hooks := addon.Hooks{
-		Routes:  []answer.Routes{website.Routes(), lending.Routes(), forecaster.Routes(), boinc.APIRoutes()},
+		Routes:  []answer.Routes{website.Routes(), lending.Routes(), forecaster.Routes(), boinc.APIRoutes(), backupapi.Routes(core)},
 		Gateway: boinc,
 		Wrap:    gateway.AcceptDoubleSlashes,
 		Checks:  requests.Checks{Content: content.Checker{}, Image: decodeImage, BOINC: boinc.CheckApplication},

@@ -1,13 +1,12 @@
 package operator
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/backup"
 	"github.com/sheafgrid/sheaf/coordinator"
-	"github.com/sheafgrid/sheaf/coordinator/backup"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
@@ -23,7 +22,7 @@ func (c *fsckCommand) Run(a *app) error {
 		return fmt.Errorf("there is nothing to check at %s: %w", c.Path, err)
 	}
 	if !info.IsDir() {
-		return c.backup(a, info.Size())
+		return backup.Check(a, c.Path, info.Size())
 	}
 	began := time.Now()
 	r, err := coordinator.Fsck(a.Context, c.Path, c.Entry)
@@ -35,7 +34,7 @@ func (c *fsckCommand) Run(a *app) error {
 		OK bool `json:"ok"`
 		coordinator.Checkup
 		Seconds float64 `json:"seconds"`
-	}{ok, r, secondsSince(began)})
+	}{ok, r, terminal.Round(time.Since(began).Seconds(), 2)})
 	a.Say("Node %s of cluster %s", r.Node, r.Cluster)
 	if r.Snapshot > 0 {
 		a.Say("  snapshot      up to entry %d", r.Snapshot)
@@ -66,31 +65,5 @@ func (c *fsckCommand) Run(a *app) error {
 		return terminal.Told(terminal.ExitInvalid)
 	}
 	a.Say("All is well; the check took %s.", quantity.DurationText(time.Since(began)))
-	return nil
-}
-
-func (c *fsckCommand) backup(a *app, size int64) error {
-	m, _, err := backup.Check(a.Context, c.Path)
-	if err != nil && !errors.Is(err, backup.ErrCut) && !errors.Is(err, backup.ErrDamaged) {
-		return err
-	}
-	damage := []string{}
-	if err != nil {
-		damage = append(damage, err.Error())
-	}
-	a.Print(struct {
-		OK     bool     `json:"ok"`
-		Damage []string `json:"damage"`
-		Bytes  int64    `json:"bytes"`
-		backup.Manifest
-	}{err == nil, damage, size, m})
-	if err != nil {
-		a.Say("DAMAGED  %v", err)
-		return terminal.Told(terminal.ExitInvalid)
-	}
-	a.Say("Backup of cluster %s, taken %s, %s", m.Cluster, time.UnixMilli(m.Wall).Format(time.RFC3339), quantity.BytesText(size))
-	a.Say("  state         %s at entry %d", m.State, m.Index)
-	a.Say("  blobs         %d for programs and inputs, %d for results", m.Public, m.Outputs)
-	a.Say("All is well.")
 	return nil
 }

@@ -3,8 +3,7 @@
 package operator
 
 import (
-	"time"
-
+	"github.com/sheafgrid/sheaf/addons/backup"
 	"github.com/sheafgrid/sheaf/addons/boinc"
 	"github.com/sheafgrid/sheaf/addons/commons"
 	"github.com/sheafgrid/sheaf/addons/mirror"
@@ -48,14 +47,12 @@ type Command struct {
 	Python      python.PublishCommand    `cmd:"" help:"Publish the Python runtime, for publishers who do not have it."`
 	BOINC       boinc.OperatorCommand    `cmd:"" help:"Serve BOINC clients, and sign the program that they run." name:"boinc"`
 	Certificate certificateCommand       `cmd:"" help:"Install, renew, show or remove a coordinator's public certificate."`
-	Backup      backupCommand            `cmd:"" help:"Back up a running cluster."`
+	Backup      backup.Command           `cmd:"" help:"Back up a running cluster."`
 	Fsck        fsckCommand              `cmd:"" help:"Check a backup, or the data directory of a stopped node."`
-	Restore     restoreCommand           `cmd:"" help:"Create the first node of a new cluster from a backup."`
+	Restore     backup.RestoreCommand    `cmd:"" help:"Create the first node of a new cluster from a backup."`
 	Token       tokenCommand             `cmd:"" help:"Create a join token for one new coordinator."`
 	Keygen      keygenCommand            `cmd:"" help:"Create keys in advance, for Kubernetes and similar systems."`
 	Init        initCommand              `cmd:"" help:"Create the cluster that coordinators started with --peers are waiting for."`
 	Storage     storageCommand           `cmd:"" help:"Show the coordinators' disk usage."`
 	Task        taskCommand              `cmd:"" help:"Show what each machine returned for a task, and where results differ."`
 }
-
-func secondsSince(began time.Time) float64 { return terminal.Round(time.Since(began).Seconds(), 2) }

@@ -1,4 +1,5 @@
-package coordinator
+// Package restore creates the data directory of a new cluster's first node from a backup.
+package restore
 
 import (
 	"context"
@@ -12,12 +13,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/backup"
+	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
+	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -26,14 +28,14 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// RestoreConfig says which backup becomes the first node of a new cluster.
-type RestoreConfig struct {
+// Config says which backup becomes the first node of a new cluster.
+type Config struct {
 	File    string
 	Dir     string         // data folder of the new node: not there yet, empty, or of a restore that did not end
 	Name    task.NodeID    // of the new node; "": drawn. Not one that the cluster has had
 	Cluster task.ClusterID // the cluster that the backup must be of; zero: any
 	Fork    bool           // make another cluster of it, with an id of its own, beside the old one
-	Quota   int64          // as of Config
+	Quota   int64          // as in coordinator.Config
 	Logger  *slog.Logger
 
 	// ClusterKey is a copy of the old cluster's members.ClusterKeyFile, with which clients know the new nodes by the
@@ -41,60 +43,57 @@ type RestoreConfig struct {
 	ClusterKey string
 }
 
-// Restored is what a restore made.
-type Restored struct {
-	Node     task.NodeID     `json:"node"`
-	Cluster  task.ClusterID  `json:"cluster"`
-	Manifest backup.Manifest `json:"backup"`
-	State    task.Digest     `json:"state_digest"` // after it was renewed
-	Members  []state.Member  `json:"-"`            // the old cluster's
+// Result is what a restore made.
+type Result struct {
+	Node     task.NodeID         `json:"node"`
+	Cluster  task.ClusterID      `json:"cluster"`
+	Manifest backupfile.Manifest `json:"backup"`
+	State    task.Digest         `json:"state_digest"` // after it was renewed
+	Members  []state.Member      `json:"-"`            // the old cluster's
 	// NewFingerprint: the old nodes' addresses had a fingerprint, and the new ones' own certificates have another.
 	NewFingerprint bool `json:"new_fingerprint"`
 }
 
-// restoring marks a folder whose restore has not ended.
-const restoring = "restore-has-not-ended"
-
-// Restore makes the data folder of a node that goes on from a backup. The old cluster's coordinators must be gone,
+// Run makes the data folder of a node that goes on from a backup. The old cluster's coordinators must be gone,
 // unless Fork is set: it refuses while one of them answers. The backup is checked whole before anything is written.
-func Restore(ctx context.Context, cfg RestoreConfig) (Restored, error) {
+func Run(ctx context.Context, cfg Config) (Result, error) {
 	if cfg.Name != "" {
 		if err := task.CheckHandle(string(cfg.Name)); err != nil {
-			return Restored{}, fmt.Errorf("name of the new node: %w", err)
+			return Result{}, fmt.Errorf("name of the new node: %w", err)
 		}
 	}
 	if err := mayRestoreInto(cfg.Dir); err != nil {
-		return Restored{}, err
+		return Result{}, err
 	}
 	r := &restorer{cfg: cfg, log: cfg.Logger}
 	if err := r.readClusterKey(); err != nil {
-		return Restored{}, fmt.Errorf("--cluster-key: %w", err)
+		return Result{}, fmt.Errorf("--cluster-key: %w", err)
 	}
-	m, s, err := backup.Check(ctx, cfg.File)
+	m, s, err := backupfile.Check(ctx, cfg.File)
 	switch {
 	case err != nil:
-		return Restored{}, err
+		return Result{}, err
 	case cfg.Cluster != m.Cluster && !cfg.Cluster.IsZero():
-		return Restored{}, fmt.Errorf("%s is a backup of cluster %s, not of %s", cfg.File, m.Cluster, cfg.Cluster)
+		return Result{}, fmt.Errorf("%s is a backup of cluster %s, not of %s", cfg.File, m.Cluster, cfg.Cluster)
 	}
 	r.manifest, r.state = m, s
 	r.state.Members.All(func(m *state.Member) { r.members = append(r.members, *m) })
 	if !cfg.Fork {
 		if err := r.oldClusterIsGone(ctx); err != nil {
-			return Restored{}, err
+			return Result{}, err
 		}
 	}
 	if err := r.renew(); err != nil {
-		return Restored{}, err
+		return Result{}, err
 	}
 	if err := r.endorse(); err != nil {
-		return Restored{}, fmt.Errorf("--cluster-key: %w", err)
+		return Result{}, fmt.Errorf("--cluster-key: %w", err)
 	}
 	return r.write(ctx)
 }
 
 // begun are the files of restores that were killed before they had marked their folder.
-const begun = "." + restoring + "-*.tmp"
+const begun = "." + coordinator.RestoreMarker + "-*.tmp"
 
 // holds names something in a folder that no backup is restored beside; "" if there is nothing. A coordinator that did
 // not come to be leaves its lock and a key that nobody knows.
@@ -120,7 +119,7 @@ func mayRestoreInto(dir string) error {
 	if found == "" {
 		return nil
 	}
-	if fsutil.Exists(filepath.Join(dir, restoring)) {
+	if fsutil.Exists(filepath.Join(dir, coordinator.RestoreMarker)) {
 		return nil // it goes on
 	}
 	if id, err := members.ReadIdentity(dir); err == nil {
@@ -131,9 +130,9 @@ func mayRestoreInto(dir string) error {
 
 // restorer puts one backup back.
 type restorer struct {
-	cfg      RestoreConfig
+	cfg      Config
 	log      *slog.Logger
-	manifest backup.Manifest
+	manifest backupfile.Manifest
 	state    *state.State
 	members  []state.Member
 	identity members.Identity // of the new node
@@ -222,7 +221,7 @@ func (r *restorer) renew() error {
 }
 
 // write makes the data folder. The identity comes last: without it there is no node.
-func (r *restorer) write(ctx context.Context) (done Restored, err error) {
+func (r *restorer) write(ctx context.Context) (done Result, err error) {
 	dir := r.cfg.Dir
 	if err := fsutil.MkdirAllSync(dir, 0o700); err != nil {
 		return done, err
@@ -232,7 +231,7 @@ func (r *restorer) write(ctx context.Context) (done Restored, err error) {
 		return done, fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
-	if err := fsutil.WriteFileAtomic(filepath.Join(dir, restoring), []byte(r.cfg.File+"\n"), 0o600); err != nil {
+	if err := fsutil.WriteFileAtomic(filepath.Join(dir, coordinator.RestoreMarker), []byte(r.cfg.File+"\n"), 0o600); err != nil {
 		return done, err
 	}
 	early, err := fs.Glob(os.DirFS(dir), begun)
@@ -260,31 +259,13 @@ func (r *restorer) write(ctx context.Context) (done Restored, err error) {
 	if err := id.Write(dir); err != nil {
 		return done, err
 	}
-	if err := os.Remove(filepath.Join(dir, restoring)); err != nil {
+	if err := os.Remove(filepath.Join(dir, coordinator.RestoreMarker)); err != nil {
 		return done, err
 	}
-	return Restored{
+	return Result{
 		Node: id.Node, Cluster: id.Cluster, Manifest: r.manifest, State: r.state.Digest(), Members: r.members,
 		NewFingerprint: r.known == nil && len(r.pins()) > 0,
 	}, fsutil.SyncDir(dir)
-}
-
-// ErrRestoring is returned for a folder whose restore has not ended.
-var ErrRestoring = errors.New("a restore into the data directory has not finished")
-
-func checkRestored(dir string) error {
-	b, err := os.ReadFile(filepath.Join(dir, restoring))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	file := "FILE"
-	if len(b) < 4096 {
-		file = strings.TrimSpace(string(b))
-	}
-	return fmt.Errorf("%w; run the command again: sheaf operator restore %s --data %s", ErrRestoring, file, dir)
 }
 
 // writeBlobs fills the stores, and makes sure that everything is there that the state needs.
@@ -294,9 +275,9 @@ func (r *restorer) writeBlobs(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	stores := backup.Stores{Public: d.Public, Outputs: d.Outputs}
-	f := &backup.Filling{Stores: stores}
-	m, err := backup.Read(ctx, r.cfg.File, f)
+	stores := inventory.Stores{Public: d.Public, Outputs: d.Outputs}
+	f := &filling{Stores: stores}
+	m, err := backupfile.Read(ctx, r.cfg.File, f)
 	if err == nil {
 		err = f.Flush(ctx)
 	}
@@ -306,12 +287,12 @@ func (r *restorer) writeBlobs(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	needed := &backup.Lookup{Stores: stores}
-	if err := backup.Walk(ctx, r.state, needed); err != nil {
+	needed := &inventory.Lookup{Stores: stores}
+	if err := inventory.Walk(ctx, r.state, needed); err != nil {
 		return err
 	}
 	if needed.Missing > 0 {
-		return fmt.Errorf("%s: %w: it is missing %d blobs that the cluster needs; the first is %s (%s)", r.cfg.File, backup.ErrDamaged, needed.Missing, needed.First.Digest, needed.First.For)
+		return fmt.Errorf("%s: %w: it is missing %d blobs that the cluster needs; the first is %s (%s)", r.cfg.File, backupfile.ErrDamaged, needed.Missing, needed.First.Digest, needed.First.For)
 	}
 	return nil
 }

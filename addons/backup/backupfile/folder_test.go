@@ -1,4 +1,4 @@
-package backup_test
+package backupfile_test
 
 import (
 	"os"
@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/backup"
+	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -35,7 +35,7 @@ func TestPathIn(t *testing.T) {
 		day("09"): {day("01"), "sheaf-d2000000-20260302-041500.backup.partial"},
 		day("02"): {day("01"), day("02") + ".partial"},
 	} {
-		if got, err := backup.PathIn(folder(t, there...), cluster, now); err != nil || filepath.Base(got) != want {
+		if got, err := backupfile.PathIn(folder(t, there...), cluster, now); err != nil || filepath.Base(got) != want {
 			t.Errorf("beside %v: %s (%v), want %s", there, got, err, want)
 		}
 	}
@@ -57,7 +57,7 @@ func TestPrune(t *testing.T) {
 	} {
 		all := append([]string{day("02"), day("03"), day("04")}, foreign...)
 		dir := folder(t, all...)
-		deleted, err := backup.Prune(filepath.Join(dir, day(k.newest)), cluster, k.keep)
+		deleted, err := backupfile.Prune(filepath.Join(dir, day(k.newest)), cluster, k.keep)
 		if err != nil || len(deleted) != len(k.want) {
 			t.Errorf("%s: deleted %v (%v), want %v", k.name, deleted, err, k.want)
 		}

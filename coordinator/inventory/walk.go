@@ -1,4 +1,5 @@
-package backup
+// Package inventory lists the blobs that a state needs, and finds out which of them a node lacks.
+package inventory
 
 import (
 	"context"
@@ -12,6 +13,23 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/sheaves"
 )
+
+// Area is which kind of blobs a blob belongs to.
+type Area uint8
+
+// The areas.
+const (
+	Public  Area = 1 // programs, inputs, indexes, sheaves
+	Outputs Area = 2 // what hosts returned
+)
+
+// String is the name that the area has among coordinators.
+func (a Area) String() string {
+	if a == Public {
+		return "blobs"
+	}
+	return "outputs"
+}
 
 // Needed is a blob that a state needs.
 type Needed struct {

@@ -1,4 +1,5 @@
-package httpapi
+// Package backupapi serves the routes through which an operator backs up a cluster. All of them require the admin role.
+package backupapi
 
 import (
 	"context"
@@ -6,7 +7,9 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/sheafgrid/sheaf/coordinator/addon"
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -14,14 +17,30 @@ import (
 
 const maxSnapshots = 2 // sent at a time; while a snapshot is being sent, changed pages of the state exist twice
 
+type server struct {
+	addon.Core
+	snapshots chan struct{} // semaphore for snapshots that are being sent
+}
+
+// Routes returns the routes for one node. The leader sends the snapshot, and any node sends blobs.
+func Routes(core addon.Core) answer.Routes {
+	s := &server{core, make(chan struct{}, maxSnapshots)}
+	return answer.Routes{
+		"GET " + protocol.PathSnapshot:                              s.Forward.Fresh(s.serveSnapshot),
+		"GET " + protocol.PathOperatorBlobs + "{area}/{digest}":     s.serveOperatorBlob,
+		"POST " + protocol.PathOperatorBlobs + "{area}/batch/{sum}": s.serveOperatorBatch,
+		"POST " + protocol.PathBackups + "{entry}":                  s.serveBackupMade,
+	}
+}
+
 // serveSnapshot sends the whole state, for backups. It holds the cluster's secret and results that are not released.
-func (s *Server) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
-	if err := s.operatorOnly(r, protocol.RoleAdmin); err != nil {
+func (s *server) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
+	if err := s.OperatorOnly(r, protocol.RoleAdmin); err != nil {
 		return err
 	}
 	select {
-	case s.backups <- struct{}{}:
-		defer func() { <-s.backups }()
+	case s.snapshots <- struct{}{}:
+		defer func() { <-s.snapshots }()
 	default:
 		return answer.Later(5000, "other backups are reading the state; try again when they have finished")
 	}
@@ -39,8 +58,8 @@ func (s *Server) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Server) operatorArea(r *http.Request) (Store, error) {
-	if err := s.operatorOnly(r, protocol.RoleAdmin); err != nil {
+func (s *server) operatorArea(r *http.Request) (archive.Blobs, error) {
+	if err := s.OperatorOnly(r, protocol.RoleAdmin); err != nil {
 		return nil, err
 	}
 	switch r.PathValue("area") {
@@ -54,7 +73,7 @@ func (s *Server) operatorArea(r *http.Request) (Store, error) {
 
 const batchBytes = 8 << 20 // a batch of blobs ends once it has reached this size
 
-func (s *Server) serveOperatorBlob(w http.ResponseWriter, r *http.Request) error {
+func (s *server) serveOperatorBlob(w http.ResponseWriter, r *http.Request) error {
 	store, err := s.operatorArea(r)
 	if err != nil {
 		return err
@@ -64,12 +83,12 @@ func (s *Server) serveOperatorBlob(w http.ResponseWriter, r *http.Request) error
 		return err
 	}
 	b, err := store.Open(r.Context(), digest)
-	return sendBlob(w, r, "blob", digest, b, err)
+	return answer.SendBlob(w, r, "blob", digest, b, err)
 }
 
 // serveOperatorBatch sends as many small blobs as fit, without those that are not found. The reader asks for these one
 // by one.
-func (s *Server) serveOperatorBatch(w http.ResponseWriter, r *http.Request) error {
+func (s *server) serveOperatorBatch(w http.ResponseWriter, r *http.Request) error {
 	store, err := s.operatorArea(r)
 	if err != nil {
 		return err
@@ -108,7 +127,7 @@ func (s *Server) serveOperatorBatch(w http.ResponseWriter, r *http.Request) erro
 	return nil
 }
 
-func (s *Server) readAsked(ctx context.Context, store Store, a protocol.Asked) ([]byte, error) {
+func (s *server) readAsked(ctx context.Context, store archive.Blobs, a protocol.Asked) ([]byte, error) {
 	if a.Stage != 0 {
 		return s.Views.Archive.ReadOutput(ctx, a.Stage, a.Index, a.Blob, storage.MaxSmallSize)
 	}
@@ -117,8 +136,8 @@ func (s *Server) readAsked(ctx context.Context, store Store, a protocol.Asked) (
 
 // serveBackupMade records that a backup is complete. A coordinator sees a backup start, but only the client knows
 // whether it finished.
-func (s *Server) serveBackupMade(_ http.ResponseWriter, r *http.Request) error {
-	if err := s.operatorOnly(r, protocol.RoleAdmin); err != nil {
+func (s *server) serveBackupMade(_ http.ResponseWriter, r *http.Request) error {
+	if err := s.OperatorOnly(r, protocol.RoleAdmin); err != nil {
 		return err
 	}
 	index, err := answer.PathNumber(r, "entry", 64)

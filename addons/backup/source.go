@@ -1,4 +1,4 @@
-package admin
+package backup
 
 import (
 	"bytes"
@@ -9,20 +9,24 @@ import (
 	"io"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/backup"
+	"github.com/sheafgrid/sheaf/coordinator/admin"
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Cluster returns the cluster's ID. Together with Snapshot, Batch and Blob, it implements backup.Source.
-func (c *Client) Cluster(ctx context.Context) (task.ClusterID, error) {
+// Source reads a running cluster with an operator's key. It implements backupfile.Source.
+type Source struct{ *admin.Client }
+
+// Cluster returns the cluster's ID.
+func (c Source) Cluster(ctx context.Context) (task.ClusterID, error) {
 	v, err := c.Remote.Cluster(ctx)
 	return v.Cluster, err
 }
 
 // Snapshot opens a snapshot of the cluster's state, and returns its log index.
-func (c *Client) Snapshot(ctx context.Context) (uint64, io.ReadCloser, error) {
+func (c Source) Snapshot(ctx context.Context) (uint64, io.ReadCloser, error) {
 	r, err := c.Remote.Stream(ctx, protocol.PathSnapshot, c.Key)
 	if err != nil {
 		return 0, nil, err
@@ -38,7 +42,7 @@ func (c *Client) Snapshot(ctx context.Context) (uint64, io.ReadCloser, error) {
 const batchLimit = 32 << 20
 
 // Batch downloads several small blobs in one request.
-func (c *Client) Batch(ctx context.Context, needed []backup.Needed, fn func(int, []byte) error) error {
+func (c Source) Batch(ctx context.Context, needed []inventory.Needed, fn func(int, []byte) error) error {
 	asked := make([]protocol.Asked, len(needed))
 	for i, n := range needed {
 		asked[i] = protocol.Asked{Blob: n.Digest, Stage: n.Stage, Index: n.Index}
@@ -52,7 +56,7 @@ func (c *Client) Batch(ctx context.Context, needed []backup.Needed, fn func(int,
 }
 
 // Blob opens one blob of any size.
-func (c *Client) Blob(ctx context.Context, area backup.Area, digest task.Digest) (int64, io.ReadCloser, error) {
+func (c Source) Blob(ctx context.Context, area inventory.Area, digest task.Digest) (int64, io.ReadCloser, error) {
 	b, err := c.Open(ctx, protocol.OperatorBlobPath(area.String(), digest), 0, c.Key)
 	if protocol.HasCode(err, protocol.CodeNotFound) {
 		err = fmt.Errorf("%w: %w", storage.ErrNotFound, err)
@@ -65,8 +69,8 @@ const (
 	reportSince  = 2                // the first cluster version that records backups
 )
 
-// ReportBackup tells the cluster that a backup up to a log index is complete, for its pages and alerts.
-func (c *Client) ReportBackup(ctx context.Context, index uint64) error {
+// report tells the cluster that a backup up to a log index is complete, for its pages and alerts.
+func (c Source) report(ctx context.Context, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, reportWithin)
 	defer cancel()
 	v, err := c.Remote.Cluster(ctx)

@@ -1,4 +1,4 @@
-package operator
+package backup
 
 import (
 	"errors"
@@ -7,73 +7,15 @@ import (
 	"os"
 	"time"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
-	"github.com/sheafgrid/sheaf/coordinator"
-	"github.com/sheafgrid/sheaf/coordinator/backup"
-	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
+	"github.com/sheafgrid/sheaf/addons/backup/restore"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-type backupCommand struct {
-	To   string `arg:"" name:"file" help:"File for the backup. If you specify a directory, the file is created there and named after the cluster and the time." placeholder:"FILE|DIR" type:"path"`
-	Keep uint   `help:"Keep this many of the cluster's backups in the directory, and delete older ones once the new one is checked. Default: keep all." placeholder:"N"`
-	operate.Flags
-}
-
-func (c *backupCommand) Run(a *app) error {
-	terminal.OutliveReaders()
-	if c.Keep > 0 && !fsutil.IsDir(c.To) {
-		return terminal.Usagef("--keep needs a directory, but %s is not one; create it first", c.To)
-	}
-	s, err := c.Operator(a)
-	if err != nil {
-		return err
-	}
-	path := fsutil.Follow(c.To) // the backup is renamed at the end, which would replace a symbolic link
-	if fsutil.IsDir(path) {
-		if path, err = backup.PathIn(path, s.Remote.ClusterID(), time.Now()); err != nil {
-			return err
-		}
-	}
-	began := time.Now()
-	show, erase := a.StatusLine()
-	m, err := backup.Take(a.Context, s, path, func(p backup.Progress) {
-		show("%s, %s; %d of %d sheaves complete", terminal.Plural(p.Blobs, "blob"), quantity.BytesText(p.Bytes), p.Sealed, p.Sheaves)
-	})
-	erase()
-	if err != nil {
-		return err
-	}
-	info, err := os.Stat(path)
-	if err != nil {
-		return err
-	}
-	if err := s.ReportBackup(a.Context, m.Index); err != nil {
-		a.Warn("the backup succeeded, but no coordinator recorded it, so status pages and alerts will not reflect it: %v", err)
-	}
-	deleted, err := backup.Prune(path, m.Cluster, c.Keep)
-	a.Print(struct {
-		File    string   `json:"file"`
-		Deleted []string `json:"deleted,omitempty"`
-		Bytes   int64    `json:"bytes"`
-		Seconds float64  `json:"seconds"`
-		backup.Manifest
-	}{path, deleted, info.Size(), secondsSince(began), m})
-	a.Say("Backed up cluster %s to %s, as of log entry %d: %s of programs and inputs, %s of results, %s, in %s.", m.Cluster, path, m.Index,
-		terminal.Plural(m.Public, "blob"), terminal.Plural(m.Outputs, "blob"), quantity.BytesText(info.Size()), quantity.DurationText(time.Since(began)))
-	if m.Gone > 0 {
-		a.Say("%s of finished jobs no longer existed.", terminal.Plural(m.Gone, "blob"))
-	}
-	a.Say("The backup was read back and checked. State digest: %s", m.State)
-	for _, old := range deleted {
-		a.Say("Deleted the older backup %s.", old)
-	}
-	return err
-}
-
-type restoreCommand struct {
+// RestoreCommand is sheaf operator restore.
+type RestoreCommand struct {
 	File    string         `arg:"" help:"The backup." placeholder:"FILE" type:"path"`
 	Data    string         `help:"Data directory for the new node. It must be new or empty." required:"" placeholder:"DIR" type:"path"`
 	Name    string         `help:"Name for the new node; it must not have been used before. Default: a generated name." placeholder:"NAME"`
@@ -83,7 +25,7 @@ type restoreCommand struct {
 	Quota   int64          `help:"Disk quota, applied separately to inputs and outputs, such as 10GiB. 0 means no limit." default:"0" placeholder:"SIZE" type:"bytes"`
 }
 
-func (c *restoreCommand) Run(a *app) error {
+func (c *RestoreCommand) Run(a *terminal.Terminal) error {
 	terminal.OutliveReaders()
 	if err := terminal.InRange("--quota", c.Quota, 0, 1<<60, "bytes"); err != nil {
 		return err
@@ -95,11 +37,11 @@ func (c *restoreCommand) Run(a *app) error {
 		return fmt.Errorf("backup %s does not exist", c.File)
 	}
 	began := time.Now()
-	done, err := coordinator.Restore(a.Context, coordinator.RestoreConfig{
+	done, err := restore.Run(a.Context, restore.Config{
 		File: c.File, Dir: c.Data, Name: task.NodeID(c.Name), Cluster: c.Cluster, Fork: c.Fork, Quota: c.Quota, ClusterKey: c.Key,
 		Logger: terminal.Logger(a.Stderr, slog.LevelWarn),
 	})
-	if errors.Is(err, backup.ErrCut) || errors.Is(err, backup.ErrDamaged) {
+	if errors.Is(err, backupfile.ErrCut) || errors.Is(err, backupfile.ErrDamaged) {
 		return terminal.WithExit(err, terminal.ExitInvalid)
 	}
 	if err != nil {
@@ -107,7 +49,7 @@ func (c *restoreCommand) Run(a *app) error {
 	}
 	m := done.Manifest
 	a.Print(struct {
-		coordinator.Restored
+		restore.Result
 		Data    string  `json:"data"`
 		Seconds float64 `json:"seconds"`
 	}{done, c.Data, secondsSince(began)})

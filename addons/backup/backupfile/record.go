@@ -1,4 +1,4 @@
-// Package backup writes and reads backups of a whole cluster: one file with a snapshot of the state and every blob that
+// Package backupfile writes and reads backups of a whole cluster: one file with a snapshot of the state and every blob that
 // the state needs.
 //
 // Take copies a running cluster. The snapshot is that of one index of the log, and blobs never change, so the backup is
@@ -6,7 +6,7 @@
 // remember what it has. Everything is verified by its digest when it comes and again when it is written. A backup that
 // was interrupted is a file named "….partial" and goes on where it was.
 //
-// Walk finds what a state needs. Reader reads a backup from its front to its end and stops at the first byte that is
+// Reader reads a backup from its front to its end and stops at the first byte that is
 // not right, by its place in the file.
 //
 // The package starts no goroutine. A backup holds the cluster's secret, and outputs that are not released: whoever has
@@ -30,19 +30,18 @@
 //
 // The areas are 1 for public blobs and 2 for outputs. A blob may stand more than once. The manifest is the last frame:
 // a file without it was cut short.
-package backup
+package backupfile
 
 import (
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
-	"github.com/sheafgrid/sheaf/task/sheaves"
 )
 
 // What can be wrong with a backup. Each error that wraps one of these says where in the file.
@@ -63,23 +62,6 @@ const (
 
 const format = 1
 
-// Area is which kind of blobs a blob belongs to.
-type Area uint8
-
-// The areas.
-const (
-	Public  Area = 1 // programs, inputs, indexes, sheaves
-	Outputs Area = 2 // what hosts returned
-)
-
-// String is the name that the area has among coordinators.
-func (a Area) String() string {
-	if a == Public {
-		return "blobs"
-	}
-	return "outputs"
-}
-
 const (
 	maxPlain  = 2 << 20           // bytes of a payload, expanded
 	partBytes = storage.ChunkSize // of a part
@@ -97,16 +79,16 @@ type pack struct {
 }
 
 type packed struct {
-	Area   Area        `msgpack:"a"`
-	Digest task.Digest `msgpack:"d"`
-	Group  uint64      `msgpack:"g"` // storage.Small.Group
-	Bytes  []byte      `msgpack:"b,omitempty"`
+	Area   inventory.Area `msgpack:"a"`
+	Digest task.Digest    `msgpack:"d"`
+	Group  uint64         `msgpack:"g"` // storage.Small.Group
+	Bytes  []byte         `msgpack:"b,omitempty"`
 }
 
 type large struct {
-	Area   Area        `msgpack:"a"`
-	Digest task.Digest `msgpack:"d"`
-	Size   int64       `msgpack:"z"`
+	Area   inventory.Area `msgpack:"a"`
+	Digest task.Digest    `msgpack:"d"`
+	Size   int64          `msgpack:"z"`
 }
 
 type sealed struct {
@@ -134,8 +116,8 @@ type Manifest struct {
 	Sum         task.Digest    `msgpack:"s" json:"sum"`  // of all bytes before the manifest
 }
 
-func (m *Manifest) count(a Area, bytes int64) {
-	if a == Public {
+func (m *Manifest) count(a inventory.Area, bytes int64) {
+	if a == inventory.Public {
 		m.Public, m.PublicBytes = m.Public+1, m.PublicBytes+bytes
 	} else {
 		m.Outputs, m.OutputBytes = m.Outputs+1, m.OutputBytes+bytes
@@ -190,86 +172,4 @@ func (c *coder) plain(payload []byte) ([]byte, error) {
 		return b, nil
 	}
 	return nil, fmt.Errorf("%w: unknown encoding %d", wire.ErrMalformed, payload[0])
-}
-
-// packedTask is what a sheaf says that a pack has of a task.
-type packedTask struct {
-	list   task.Digest // zero where it ended failed
-	trails []task.Digest
-}
-
-// readPack reads the pack of a chunk, however large it is: it keeps one task's list, one output or one trail at a time.
-// That everything in the pack is what it is there for is checked. found is given each list.
-func readPack(r io.Reader, tasks []packedTask, found func(list task.OutputList)) error {
-	header := make([]byte, sheaves.PackPrefix)
-	if _, err := io.ReadFull(r, header); err != nil {
-		return fmt.Errorf("%w: %w", sheaves.ErrBadPack, err)
-	}
-	size, err := sheaves.PackHeaderSize(header)
-	if err != nil {
-		return err
-	}
-	rest, err := readPart(r, int64(size-len(header)), task.Digest{})
-	if err != nil {
-		return err
-	}
-	index, err := sheaves.DecodePackHeader(append(header, rest...))
-	if err != nil {
-		return err
-	}
-	for k, t := range tasks {
-		_, part := index.Part(uint64(k))
-		if err := t.read(r, part, found); err != nil {
-			return fmt.Errorf("task %d of the chunk: %w", k, err)
-		}
-	}
-	return nil
-}
-
-// read reads the part of a task.
-func (t *packedTask) read(r io.Reader, part sheaves.PackPart, found func(list task.OutputList)) error {
-	if !t.list.IsZero() {
-		b, err := readPart(r, int64(part.List), t.list)
-		if err != nil {
-			return err
-		}
-		list, err := task.DecodeOutputList(b)
-		if err != nil {
-			return err
-		}
-		for _, f := range list {
-			if f.Size > sheaves.MaxPacked {
-				continue
-			}
-			if _, err := readPart(r, f.Size, f.Digest); err != nil {
-				return err
-			}
-		}
-		found(list)
-	}
-	for _, trail := range t.trails {
-		b, err := readPart(r, sheaves.TrailPrefixSize, task.Digest{})
-		if err != nil {
-			return err
-		}
-		if _, err := readPart(r, int64(sheaves.TrailSize([sheaves.TrailPrefixSize]byte(b))), trail); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// readPart reads so many bytes, and compares them with a digest unless that is zero.
-func readPart(r io.Reader, size int64, digest task.Digest) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(r, size))
-	if err == nil && int64(len(b)) < size {
-		err = io.ErrUnexpectedEOF
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", sheaves.ErrBadPack, err)
-	}
-	if got := task.Sum(b); !digest.IsZero() && got != digest {
-		return nil, fmt.Errorf("%w: an entry of %d bytes has digest %s instead of %s", sheaves.ErrBadPack, size, got, digest)
-	}
-	return b, nil
 }

@@ -1,4 +1,4 @@
-package coordinator
+package restore
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/lab/freeport"
 )
 
@@ -19,14 +20,14 @@ func TestRestoreIntoWhatIsAsGoodAsEmpty(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	cfg := Config{Dir: dir, Listen: fmt.Sprintf("127.0.0.1:%d", ports[0]), Raft: fmt.Sprintf("127.0.0.1:%d", ports[1]), Logger: slog.New(slog.DiscardHandler)}
-	if _, err := Open(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), "is not initialized") {
+	cfg := coordinator.Config{Dir: dir, Listen: fmt.Sprintf("127.0.0.1:%d", ports[0]), Raft: fmt.Sprintf("127.0.0.1:%d", ports[1]), Logger: slog.New(slog.DiscardHandler)}
+	if _, err := coordinator.Open(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), "is not initialized") {
 		t.Fatalf("an empty folder without --bootstrap or --join: got %v", err)
 	}
 	if err := mayRestoreInto(dir); err != nil {
 		t.Errorf("after a coordinator that did not start: %v", err)
 	}
-	f, err := os.CreateTemp(dir, "."+restoring+"-*.tmp") // as fsutil.WriteFileAtomic does
+	f, err := os.CreateTemp(dir, "."+coordinator.RestoreMarker+"-*.tmp") // as fsutil.WriteFileAtomic does
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package backup
+package backupfile
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -20,12 +21,12 @@ type collected struct {
 	state string
 }
 
-func (c *collected) Small(_ context.Context, _ Area, b storage.Small) error {
+func (c *collected) Small(_ context.Context, _ inventory.Area, b storage.Small) error {
 	c.blobs[b.Digest] = string(b.Bytes)
 	return nil
 }
 
-func (c *collected) Large(_ context.Context, _ Area, d task.Digest, size int64, r io.Reader) error {
+func (c *collected) Large(_ context.Context, _ inventory.Area, d task.Digest, size int64, r io.Reader) error {
 	b, err := io.ReadAll(r)
 	if err == nil && int64(len(b)) != size {
 		err = io.ErrUnexpectedEOF
@@ -54,12 +55,12 @@ func written(t testing.TB, texts []string) (path string) {
 		t.Fatal(err)
 	}
 	for i, text := range texts {
-		if err := w.small(blobKey{Public + Area(i%2), task.Sum([]byte(text)), uint64(i)}, []byte(text)); err != nil {
+		if err := w.small(blobKey{inventory.Public + inventory.Area(i%2), task.Sum([]byte(text)), uint64(i)}, []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	wrong := func(to io.Writer) error { _, err := io.WriteString(to, strings.Repeat("z", 3<<20)); return err }
-	if err := w.large(Outputs, task.Digest{1}, 3<<20, wrong); !errors.Is(err, storage.ErrMismatch) {
+	if err := w.large(inventory.Outputs, task.Digest{1}, 3<<20, wrong); !errors.Is(err, storage.ErrMismatch) {
 		t.Fatalf("a blob of another digest: got %v, want ErrMismatch", err)
 	}
 	if err := w.Complete(task.Digest{9}); err != nil {
@@ -107,8 +108,8 @@ func TestVisitorsErrorIsItsOwn(t *testing.T) {
 
 type failing struct{ err error }
 
-func (f failing) Small(context.Context, Area, storage.Small) error { return nil }
-func (f failing) Large(_ context.Context, _ Area, _ task.Digest, _ int64, r io.Reader) error {
+func (f failing) Small(context.Context, inventory.Area, storage.Small) error { return nil }
+func (f failing) Large(_ context.Context, _ inventory.Area, _ task.Digest, _ int64, r io.Reader) error {
 	_, _ = r.Read(make([]byte, 10))
 	return f.err
 }

@@ -1,4 +1,4 @@
-package backup
+package backupfile
 
 import (
 	"bufio"
@@ -10,6 +10,7 @@ import (
 	"hash"
 	"io"
 
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
@@ -22,9 +23,9 @@ import (
 // visitor leaves unread are verified all the same.
 type Visitor interface {
 	// Small takes a blob whose digest is right. The bytes are the visitor's.
-	Small(ctx context.Context, area Area, b storage.Small) error
+	Small(ctx context.Context, area inventory.Area, b storage.Small) error
 	// Large takes a blob as it comes: r fails where the bytes are not those of the digest, at the latest at their end.
-	Large(ctx context.Context, area Area, digest task.Digest, size int64, r io.Reader) error
+	Large(ctx context.Context, area inventory.Area, digest task.Digest, size int64, r io.Reader) error
 	// Snapshot takes the state. It is called once, after all blobs.
 	Snapshot(ctx context.Context, index uint64, size int64, r io.Reader) error
 }
@@ -161,7 +162,7 @@ func (r *Reader) pack(ctx context.Context, plain []byte, v Visitor) error {
 			return fmt.Errorf("blob %s: its %d bytes have digest %s", b.Digest, len(b.Bytes), small.Digest)
 		}
 		small.Group = b.Group
-		if b.Area != Public && b.Area != Outputs {
+		if b.Area != inventory.Public && b.Area != inventory.Outputs {
 			return fmt.Errorf("blob %s: unknown area %d", b.Digest, b.Area)
 		}
 		r.counts.count(b.Area, int64(len(b.Bytes)))
@@ -177,7 +178,7 @@ func (r *Reader) large(ctx context.Context, plain []byte, v Visitor) error {
 	if err := wire.Unmarshal(plain, &l); err != nil {
 		return err
 	}
-	if l.Area != Public && l.Area != Outputs || l.Size < 0 {
+	if l.Area != inventory.Public && l.Area != inventory.Outputs || l.Size < 0 {
 		return fmt.Errorf("blob %s: invalid area (%d) or size (%d bytes)", l.Digest, l.Area, l.Size)
 	}
 	b := &body{reader: r, left: l.Size, sum: hashing.New(), digest: &l.Digest}
@@ -301,9 +302,11 @@ func Check(ctx context.Context, path string) (Manifest, *state.State, error) {
 // checking looks at a backup and keeps its state alone.
 type checking struct{ state *state.State }
 
-func (*checking) Small(context.Context, Area, storage.Small) error { return nil }
+func (*checking) Small(context.Context, inventory.Area, storage.Small) error { return nil }
 
-func (*checking) Large(context.Context, Area, task.Digest, int64, io.Reader) error { return nil }
+func (*checking) Large(context.Context, inventory.Area, task.Digest, int64, io.Reader) error {
+	return nil
+}
 
 func (c *checking) Snapshot(_ context.Context, _ uint64, _ int64, r io.Reader) (err error) {
 	c.state, err = readState(r)

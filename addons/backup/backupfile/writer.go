@@ -1,4 +1,4 @@
-package backup
+package backupfile
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/internal/wire"
@@ -132,13 +133,13 @@ type resumed struct {
 }
 
 // Small notes a blob.
-func (v *resumed) Small(_ context.Context, a Area, b storage.Small) error {
+func (v *resumed) Small(_ context.Context, a inventory.Area, b storage.Small) error {
 	v.blobs = append(v.blobs, blobKey{a, b.Digest, b.Group})
 	return nil
 }
 
 // Large notes a blob. It counts only once the reader has verified it and calls keep.
-func (v *resumed) Large(_ context.Context, a Area, d task.Digest, _ int64, _ io.Reader) error {
+func (v *resumed) Large(_ context.Context, a inventory.Area, d task.Digest, _ int64, _ io.Reader) error {
 	v.blobs = append(v.blobs, blobKey{a, d, 0})
 	return nil
 }
@@ -203,7 +204,7 @@ func (w *writer) flush() error {
 }
 
 // large adds a blob that fill writes. If it is not what its digest says, nothing was added.
-func (w *writer) large(a Area, d task.Digest, size int64, fill func(io.Writer) error) error {
+func (w *writer) large(a inventory.Area, d task.Digest, size int64, fill func(io.Writer) error) error {
 	if err := w.flush(); err != nil {
 		return err
 	}
@@ -314,7 +315,7 @@ func (w *writer) name() error {
 
 // blobKey names a blob in its area, and its group: what is small stands under each group by itself.
 type blobKey struct {
-	area   Area
+	area   inventory.Area
 	digest task.Digest
 	group  uint64
 }

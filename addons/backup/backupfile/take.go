@@ -1,4 +1,4 @@
-package backup
+package backupfile
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
@@ -24,9 +25,9 @@ type Source interface {
 	// Batch calls fn with some of the blobs that are asked for, all of one area and at most protocol.MaxBatch, in
 	// order, and at least with the first one that is there and not larger than storage.MaxSmallSize. It calls fn for
 	// none if there is none such.
-	Batch(ctx context.Context, needed []Needed, fn func(i int, b []byte) error) error
+	Batch(ctx context.Context, needed []inventory.Needed, fn func(i int, b []byte) error) error
 	// Blob opens a whole blob, and says how many bytes it has. One that no coordinator has is storage.ErrNotFound.
-	Blob(ctx context.Context, area Area, digest task.Digest) (size int64, r io.ReadCloser, err error)
+	Blob(ctx context.Context, area inventory.Area, digest task.Digest) (size int64, r io.ReadCloser, err error)
 }
 
 // Progress is how far a backup is.
@@ -109,7 +110,7 @@ func (w *writer) takeOnce(ctx context.Context, src Source, spool *os.File, progr
 			s.KeptParts(id, 0, s.Stage(id).Cursor, func(state.Part) { t.sheaves++ })
 		}
 	}
-	err = Walk(ctx, s, t)
+	err = inventory.Walk(ctx, s, t)
 	m.Gone = t.gone
 	return m, size, err
 }
@@ -149,23 +150,23 @@ type taking struct {
 	gone    int64
 }
 
-// key is how the file knows a blob.
-func (n *Needed) key() blobKey {
+// keyOf returns the key that identifies a blob in the file.
+func keyOf(n inventory.Needed) blobKey {
 	if n.Size > maxPacked {
 		return blobKey{n.Area, n.Digest, 0}
 	}
 	return blobKey{n.Area, n.Digest, n.Group()}
 }
 
-// Sealed implements Library.
+// Sealed implements inventory.Library.
 func (t *taking) Sealed(sheaf task.Digest) bool { return t.sealed[sheaf] }
 
-// Take implements Library.
-func (t *taking) Take(ctx context.Context, needed []Needed) error {
-	var small []Needed
+// Take implements inventory.Library.
+func (t *taking) Take(ctx context.Context, needed []inventory.Needed) error {
+	var small []inventory.Needed
 	for _, n := range needed {
 		switch {
-		case t.has.has(n.key()):
+		case t.has.has(keyOf(n)):
 		case n.Size > maxPacked:
 			if err := t.Read(ctx, n, nil); err != nil {
 				return err
@@ -174,18 +175,18 @@ func (t *taking) Take(ctx context.Context, needed []Needed) error {
 			small = append(small, n)
 		}
 	}
-	return t.fetch(ctx, small, func(n Needed, b []byte) error { return t.small(n.key(), b) })
+	return t.fetch(ctx, small, func(n inventory.Needed, b []byte) error { return t.small(keyOf(n), b) })
 }
 
-// Open implements Library. What the file has already is fetched again: it is little, and the file is being written.
-func (t *taking) Open(ctx context.Context, needed []Needed, fn func(int, []byte) error) error {
+// Open implements inventory.Library. What the file has already is fetched again: it is little, and the file is being written.
+func (t *taking) Open(ctx context.Context, needed []inventory.Needed, fn func(int, []byte) error) error {
 	contents := make(map[task.Digest][]byte, len(needed))
-	err := t.fetch(ctx, needed, func(n Needed, b []byte) error {
+	err := t.fetch(ctx, needed, func(n inventory.Needed, b []byte) error {
 		contents[n.Digest] = b
-		if t.has.has(n.key()) {
+		if t.has.has(keyOf(n)) {
 			return nil
 		}
-		return t.small(n.key(), b)
+		return t.small(keyOf(n), b)
 	})
 	for i, n := range needed {
 		if b, ok := contents[n.Digest]; ok && err == nil {
@@ -195,14 +196,14 @@ func (t *taking) Open(ctx context.Context, needed []Needed, fn func(int, []byte)
 	return err
 }
 
-// Read implements Library.
-func (t *taking) Read(ctx context.Context, n Needed, fn func(io.Reader) error) error {
+// Read implements inventory.Library.
+func (t *taking) Read(ctx context.Context, n inventory.Needed, fn func(io.Reader) error) error {
 	size, r, err := t.src.Blob(ctx, n.Area, n.Digest)
 	if err != nil {
 		return t.absent(n, err)
 	}
 	defer r.Close()
-	if n.Size != UnknownSize && size != n.Size {
+	if n.Size != inventory.UnknownSize && size != n.Size {
 		return fmt.Errorf("%s, %s: %w: it has %d bytes instead of %d", n.For, n.Digest, storage.ErrMismatch, size, n.Size)
 	}
 	err = t.large(n.Area, n.Digest, size, func(w io.Writer) error {
@@ -223,7 +224,7 @@ func (t *taking) Read(ctx context.Context, n Needed, fn func(io.Reader) error) e
 }
 
 // fetch gets blobs that fit into memory, many with one request.
-func (t *taking) fetch(ctx context.Context, needed []Needed, add func(Needed, []byte) error) error {
+func (t *taking) fetch(ctx context.Context, needed []inventory.Needed, add func(inventory.Needed, []byte) error) error {
 	for len(needed) > 0 {
 		rest, err := t.batch(ctx, needed, add)
 		if err != nil {
@@ -236,7 +237,7 @@ func (t *taking) fetch(ctx context.Context, needed []Needed, add func(Needed, []
 }
 
 // batch gets some blobs, at least one, and returns the rest.
-func (t *taking) batch(ctx context.Context, needed []Needed, add func(Needed, []byte) error) ([]Needed, error) {
+func (t *taking) batch(ctx context.Context, needed []inventory.Needed, add func(inventory.Needed, []byte) error) ([]inventory.Needed, error) {
 	n := 1
 	for n < min(len(needed), protocol.MaxBatch) && needed[n].Area == needed[0].Area {
 		n++
@@ -257,7 +258,7 @@ func (t *taking) batch(ctx context.Context, needed []Needed, add func(Needed, []
 	if last == 0 { // none is there, or small enough: one by one it shows which
 		return needed[n:], t.oneByOne(ctx, asked, add)
 	}
-	var rest []Needed
+	var rest []inventory.Needed
 	for i, ok := range got {
 		if !ok {
 			rest = append(rest, asked[i])
@@ -266,7 +267,7 @@ func (t *taking) batch(ctx context.Context, needed []Needed, add func(Needed, []
 	return append(rest, needed[n:]...), nil
 }
 
-func (t *taking) oneByOne(ctx context.Context, needed []Needed, add func(Needed, []byte) error) error {
+func (t *taking) oneByOne(ctx context.Context, needed []inventory.Needed, add func(inventory.Needed, []byte) error) error {
 	for _, n := range needed {
 		_, r, err := t.src.Blob(ctx, n.Area, n.Digest)
 		var b []byte
@@ -290,7 +291,7 @@ func (t *taking) oneByOne(ctx context.Context, needed []Needed, add func(Needed,
 }
 
 // absent passes over a blob that has gone and that nothing needs any more.
-func (t *taking) absent(n Needed, err error) error {
+func (t *taking) absent(n inventory.Needed, err error) error {
 	if n.Spent && errors.Is(err, storage.ErrNotFound) {
 		t.gone++
 		return nil

@@ -1,0 +1,51 @@
+package restore
+
+import (
+	"context"
+	"io"
+
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// filling is a backupfile.Visitor that puts the blobs of a backup into the stores of a node. Flush ends it.
+type filling struct {
+	inventory.Stores
+	area  inventory.Area
+	small []storage.Small
+	bytes int
+}
+
+// fillBytes is how many bytes of small blobs are written with one sync.
+const fillBytes = 8 << 20
+
+// Small implements backupfile.Visitor.
+func (f *filling) Small(ctx context.Context, a inventory.Area, b storage.Small) error {
+	if a != f.area || f.bytes > fillBytes {
+		if err := f.Flush(ctx); err != nil {
+			return err
+		}
+	}
+	f.area, f.bytes = a, f.bytes+len(b.Bytes)+64
+	f.small = append(f.small, b)
+	return nil
+}
+
+// Flush writes what is left.
+func (f *filling) Flush(ctx context.Context) error {
+	if len(f.small) == 0 {
+		return nil
+	}
+	err := f.Of(f.area).PutBatch(ctx, f.small)
+	f.small, f.bytes = nil, 0
+	return err
+}
+
+// Large implements backupfile.Visitor.
+func (f *filling) Large(ctx context.Context, a inventory.Area, d task.Digest, size int64, r io.Reader) error {
+	return f.Of(a).Put(ctx, d, size, r)
+}
+
+// Snapshot implements backupfile.Visitor: the state was read before.
+func (f *filling) Snapshot(context.Context, uint64, int64, io.Reader) error { return nil }
