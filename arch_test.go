@@ -112,7 +112,7 @@ var confined = map[string][]string{
 	"github.com/godbus/dbus/v5":         {"addons/desktop/machine", "lab/desk"},
 	"github.com/anishathalye/porcupine": {"lab/histories"},
 	"github.com/Microsoft/go-winio":     {"addons/desktop/control"},
-	"fyne.io/systray":                   {"cmd/sheaf-tray"},
+	"fyne.io/systray":                   {"addons/desktop/trayapp"},
 	"github.com/google/jsonschema-go":   {}, // tests alone
 	"mvdan.cc/sh/v3":                    {"addons/slurm", "addons/environments/layers"},
 	"aead.dev/minisign":                 {"addons/desktop/update", "deploy/release", "addons/site/download"},

@@ -37,7 +37,7 @@ own_code() {
     -run 'TestOutcomesOnRecord|TestTraps|TestDeepRecursion' ./internal/sandbox
 }
 
-check short guide "$wine $DESKTOP" test:cmd/sheaf-tray .ci/windows-guide.sh internal/sandbox/testdata/steps.wasm
+check short guide "$wine $DESKTOP" test:cmd/sheaf-tray addons/desktop/trayapp .ci/windows-guide.sh internal/sandbox/testdata/steps.wasm
 guide() {
   start_wine
   step "the commands of the volunteer's guide, and the tray"
