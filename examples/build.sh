@@ -52,7 +52,7 @@ build() {
 	programs="$programs $program"
 	mkdir -p "$destination/${program%/*}"
 	"$compiler" --target=wasm32-wasi --sysroot=/usr -std=c11 -msimd128 -Wall -Wextra -Wconversion -Wshadow -Werror \
-		-Iguest -B../addons/porting/toolchain/support -Wl,--strip-all -Wl,--stack-first -Wl,-z,stack-size=65536 \
+		-Iguest -B../publisher/toolchain/support -Wl,--strip-all -Wl,--stack-first -Wl,-z,stack-size=65536 \
 		-o "$destination/$program" "$@"
 }
 

@@ -26,11 +26,11 @@ golang() {
   for_browser "$TOOLS/staticcheck" -tests=false -checks=inherit,-U1000 ./addons/site/sheaf-tab ./client ./client/journal ./internal/{platform/browser,matrix,remote/...,sandbox,sandbox/child} # what other systems use is unused here
 }
 
-check short shell '*.sh' '*.sbatch' .ci/run deploy/debian deploy/python/science/bin addons/porting/toolchain/support .github
+check short shell '*.sh' '*.sbatch' .ci/run deploy/debian deploy/python/science/bin publisher/toolchain/support .github
 shell() {
   need shellcheck
   mapfile -t shell < <(files '*.sh' 'deploy/*.sbatch')
-  shellcheck .ci/run deploy/debian/p* deploy/python/science/bin/* addons/porting/toolchain/support/wasm-opt "${shell[@]}"
+  shellcheck .ci/run deploy/debian/p* deploy/python/science/bin/* publisher/toolchain/support/wasm-opt "${shell[@]}"
   install_tool github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
   "$TOOLS/actionlint"
 }
@@ -54,7 +54,7 @@ compiled() {
     cat "$OUTPUT/clang-tidy.log"
     exit 1
   }
-  clang-tidy-14 --quiet addons/porting/toolchain/support/*.cc -- -std=c++17 "-D__builtin_wasm_throw(tag,payload)="
+  clang-tidy-14 --quiet publisher/toolchain/support/*.cc -- -std=c++17 "-D__builtin_wasm_throw(tag,payload)="
   gfortran -std=f2018 -Wall -Wextra -Werror -fsyntax-only examples/containers/*.f90
   Rscript -e 'found <- lintr::lint_dir("examples/environments"); print(found); quit(status = length(found) > 0)'
 

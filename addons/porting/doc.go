@@ -1,6 +1,6 @@
 // Package porting helps a publisher prepare a program for volunteers, by compiling it, trying it and explaining what is
 // wrong with it. This package has the commands: sheaf cc, sheaf c++, sheaf task run, sheaf example, and sheaf app build,
-// check and environment. Package toolchain drives clang, and package trial runs sample tasks and judges them.
+// check and environment. Package clang drives the compiler, and package trial runs sample tasks and judges them.
 //
 // # What it needs from the core
 //

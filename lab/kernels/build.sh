@@ -47,7 +47,7 @@ for program in nbody matrix32 matrix64 sieve collatz sha256 mix fft network gues
 	esac
 	# What clang gets natively, in kernels.go, and what WebAssembly needs.
 	"$compiler" -std=c11 -O3 -ffp-contract=off -fno-math-errno -Wall -Wextra -Wconversion -Wshadow -Werror \
-		--target=wasm32-wasi --sysroot=/usr -msimd128 -B../../../addons/porting/toolchain/support \
+		--target=wasm32-wasi --sysroot=/usr -msimd128 -B../../../publisher/toolchain/support \
 		-Wl,--strip-all -Wl,--stack-first -Wl,-z,stack-size=65536 \
 		-o "$destination/$program.wasm" $main "$program.c"
 	chmod 644 "$destination/$program.wasm"

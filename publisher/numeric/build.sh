@@ -5,5 +5,5 @@
 set -eu
 cd -- "$(dirname -- "$0")"
 "${CC:-clang-14}" --target=wasm32-wasi --sysroot=/usr -std=c11 -Oz -Wall -Wextra -Wconversion -Wshadow -Werror \
-	-B../../addons/porting/toolchain/support -Wl,--strip-all -Wl,--stack-first -Wl,-z,stack-size=1048576 -o numeric.wasm src/numeric.c
+	-B../toolchain/support -Wl,--strip-all -Wl,--stack-first -Wl,-z,stack-size=1048576 -o numeric.wasm src/numeric.c
 chmod 644 numeric.wasm

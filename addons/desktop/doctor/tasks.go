@@ -15,7 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-//go:generate clang-14 --target=wasm32-wasi --sysroot=/usr -O1 -Wall -Werror -mexec-model=reactor -B../../porting/toolchain/support -Wl,--strip-all -o program/selftest.wasm program/selftest.c
+//go:generate clang-14 --target=wasm32-wasi --sysroot=/usr -O1 -Wall -Werror -mexec-model=reactor -B../../../publisher/toolchain/support -Wl,--strip-all -o program/selftest.wasm program/selftest.c
 //go:embed program/selftest.wasm
 var program []byte
 

@@ -11,6 +11,6 @@ flags="--target=wasm32-wasi --sysroot=/usr -std=c11 -O3 -msimd128 -ffp-contract=
 		echo "$0: matmul.c needs memory of its own" >&2
 		exit 1
 	fi
-	clang-14 $flags -nostdlib -B../../../addons/porting/toolchain/support -Wl,--no-entry,--import-memory,--strip-all,-z,stack-size=0 -o matmul.wasm matmul.c
+	clang-14 $flags -nostdlib -B../../../publisher/toolchain/support -Wl,--no-entry,--import-memory,--strip-all,-z,stack-size=0 -o matmul.wasm matmul.c
 }
 chmod 644 matmul.wasm

@@ -4,7 +4,7 @@
 # Needs clang 14 with wasi-libc, and wat2wasm.
 set -eu
 cd "$(dirname "$0")"
-compile() { clang-14 --target=wasm32-wasi --sysroot=/usr -O1 -Wall -Werror -B../../../addons/porting/toolchain/support -Wl,--strip-all "$@"; }
+compile() { clang-14 --target=wasm32-wasi --sysroot=/usr -O1 -Wall -Werror -B../../../publisher/toolchain/support -Wl,--strip-all "$@"; }
 for f in guest places again card ported; do
 	compile "$f.c" -o "$f.wasm"
 done

@@ -1,9 +1,8 @@
-package toolchain
+package clang
 
 import (
 	"context"
 	"crypto/sha256"
-	"embed"
 	"fmt"
 	"io/fs"
 	"os"
@@ -12,10 +11,8 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/publisher/toolchain"
 )
-
-//go:embed all:support
-var supportFiles embed.FS
 
 // support is a folder with the headers, and with the objects that one toolchain made of the sources beside them.
 type support string
@@ -78,11 +75,11 @@ func (t *Toolchain) supportName() (string, error) {
 	}
 	hash := sha256.New()
 	fmt.Fprintln(hash, t.root, clang.Size(), clang.ModTime().Unix(), t.compileFlags(CPlusPlus, ""), t.lacks(CPlusPlus))
-	err = fs.WalkDir(supportFiles, ".", func(path string, entry fs.DirEntry, err error) error {
+	err = fs.WalkDir(toolchain.Files, ".", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		content, err := supportFiles.ReadFile(path)
+		content, err := toolchain.Files.ReadFile(path)
 		fmt.Fprintf(hash, "%s %q\n", path, content)
 		return err
 	})
@@ -91,7 +88,7 @@ func (t *Toolchain) supportName() (string, error) {
 
 // buildSupport uses relative paths, so that the folder's name gets into no program.
 func (t *Toolchain) buildSupport(ctx context.Context, folder string) error {
-	if err := os.CopyFS(folder, supportFiles); err != nil {
+	if err := os.CopyFS(folder, toolchain.Files); err != nil {
 		return err
 	}
 	if err := os.Chmod(filepath.Join(folder, "support", "wasm-opt"), 0o755); err != nil {

@@ -1,9 +1,9 @@
-// Package toolchain builds unchanged C and C++ into modules for the sandbox: it finds clang, and gives it the flags,
+// Package clang builds unchanged C and C++ into modules for the sandbox: it finds clang, and gives it the flags,
 // headers and functions that old programs need.
 //
 // It takes the command lines that make, configure and CMake write for gcc. It writes only what the command line names,
 // a cache and temporary files. It starts no goroutine, and never installs or downloads anything.
-package toolchain
+package clang
 
 import (
 	"cmp"
