@@ -1,13 +1,13 @@
 package gateway_test
 
 import (
-	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
-
 	"encoding/xml"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
 
 	"github.com/sheafgrid/sheaf/lab/boinctest"
 	"github.com/sheafgrid/sheaf/protocol"

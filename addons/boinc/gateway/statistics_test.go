@@ -1,8 +1,6 @@
 package gateway_test
 
 import (
-	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
-
 	"compress/gzip"
 	"crypto/md5"
 	"encoding/xml"
@@ -14,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/examples"
