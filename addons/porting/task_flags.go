@@ -67,7 +67,7 @@ func (c *taskRunCommand) work() uint64 {
 }
 
 // taskRunFlags are suggested if one of the program's arguments looks like a misplaced flag.
-var taskRunFlags = []string{"--in", "--stdin", "--env", "--mkdir", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--contract", "--package", "--runtime", "--requirements", "--with", "--native", "--upgrade", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help"}
+var taskRunFlags = []string{"--in", "--stdin", "--env", "--mkdir", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--contract", "--package", "--runtime", "--requirements", "--with", "--native", "--upgrade", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help", "--help-all"}
 
 // parseArgs removes the -- before the program's arguments. If there is no --, it rejects arguments that look like
 // flags, because they were probably meant for sheaf.

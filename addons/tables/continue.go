@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
-
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"

@@ -27,8 +27,8 @@ type Flags struct {
 	Plot    string   `help:"Draw a plot in the terminal and save it as plot.svg. You can add by=COLUMN, log=xy and out=FILE.svg. One column gives a histogram; use auto to have the columns chosen for you." placeholder:"x=COL,y=COL" group:"Table of results:"`
 	Pattern string   `help:"Extract values with a regular expression, such as 'pi is (?P<pi>[0-9.]+)'." placeholder:"REGEXP" group:"Table of results:"`
 	Columns []string `help:"Names for columns that tasks print without a header." placeholder:"NAME" group:"Table of results:" rare:""`
-	Lines   bool     `help:"Show one row per line of results if a task prints several." group:"Table of results:" rare:""`
-	Stdout  bool     `help:"Include each task's full standard output." group:"Table of results:" rare:""`
+	Lines   bool     `help:"Show one row per line of results if a task prints several." group:"Table of results:"`
+	Stdout  bool     `help:"Include each task's full standard output." group:"Table of results:"`
 	Follow  bool     `help:"Print each row as it arrives, until the job ends." group:"Table of results:"`
 }
 

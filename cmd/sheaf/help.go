@@ -44,7 +44,7 @@ To see it all in action on this computer
   sheaf demo
 
 More help
-  sheaf help COMMAND       what a command does, its flags, and an example
+  sheaf help COMMAND       an example and common flags; add --help-all for all
   sheaf help all           all commands
 
 Every command takes --json, for scripts. Exit codes: 0 success, 1 failure,
@@ -93,7 +93,11 @@ func (c *helpCommand) Run(a *app) error {
 	if found, err := kong.Trace(parser, c.Command); err != nil || found.Error != nil {
 		return terminal.Usagef("%w (see sheaf help all)", cmp.Or(err, found.Error))
 	}
-	_, _ = parser.Parse(append([]string{"--help"}, c.Command...)) // which goes on after the help, since nothing ends it
+	flags := []string{"--help"}
+	if slices.Contains(a.Args, "--help-all") {
+		flags = append(flags, "--help-all")
+	}
+	_, _ = parser.Parse(append(flags, c.Command...)) // which goes on after the help, since nothing ends it
 	return nil
 }
 

@@ -64,7 +64,7 @@ func (c *manualCommand) Run(a *app) error {
 func commandTree() (*kong.Node, error) {
 	const data = "~/.local/share/sheaf"
 	parser, err := newParser(&commands{}, io.Discard, io.Discard, func(int) {},
-		kong.Vars{"dataHome": data, "clientHere": data + "/client", "accountFile": data + "/account.key", "engines": "see --help for this build's engines"})
+		kong.Vars{"dataHome": data, "clientHere": data + "/client", "accountFile": data + "/account.key", "engines": "see --help-all for this build's engines"})
 	if err != nil {
 		return nil, err
 	}

@@ -11,9 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/storage/folder"
-
 	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/storage/folder"
 	"github.com/sheafgrid/sheaf/task"
 )
 

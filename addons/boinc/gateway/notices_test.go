@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
-
 	"github.com/sheafgrid/sheaf/lab/boinctest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task/charter"

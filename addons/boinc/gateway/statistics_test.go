@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
-
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/wasm"
