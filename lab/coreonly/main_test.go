@@ -29,7 +29,7 @@ func TestTheCoreAloneRunsAJob(t *testing.T) {
 	if err != nil || !strings.Contains(out, "\n0,1,0,11,") || !strings.Contains(out, "\n2,3,0,13,") {
 		t.Errorf("a WebAssembly job ended with %v:\n%s", err, out)
 	}
-	out, err = runJob(t, program, "program: add.py\n")
+	out, err = runJob(t, program, "program: add.py\nsplit: {grid: {x: 1..3}}\n")
 	if err == nil || !strings.Contains(out, "need an add-on") {
 		t.Errorf("a Python job ended with %v:\n%s", err, out)
 	}
