@@ -21,7 +21,6 @@ import (
 type (
 	database    = bolt.DB
 	transaction = bolt.Tx
-	bucket      = bolt.Bucket
 )
 
 const lockWait = time.Second // how long Open waits for another program that has the journal

@@ -141,7 +141,7 @@ func (s *Saved) readLayer(ctx context.Context, i int, count writerFunc) error {
 	case strings.HasPrefix(want, "sha256:") && want != fmt.Sprintf("sha256:%x", content.Sum(nil)):
 		return refuse("is damaged: layer %d does not match its digest; save the image again, in a format other than zstd:chunked", i+1)
 	}
-	s.tree.Layers = append(s.tree.Layers, Layer{shipped.Digest(), shipped.Size})
+	s.tree.Layers = append(s.tree.Layers, Layer{Blob: shipped.Digest(), Size: shipped.Size})
 	s.tree.Plain = append(s.tree.Plain, !compressed)
 	return nil
 }
