@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -81,8 +82,7 @@ func TestGroupedBlobsGoToAMajority(t *testing.T) {
 					t.Fatal(err)
 				}
 				s := New(store, store, peers, slog.New(slog.NewTextHandler(io.Discard, nil)))
-				for !s.parcels.note() {
-				}
+				s.parcels.note(10_000)
 				blob := storage.SmallOf([]byte("x"))
 				blob.Group = c.group
 				began := time.Now()
@@ -117,17 +117,18 @@ func TestAQuietNodeSendsGroupedBlobsEverywhere(t *testing.T) {
 		blob.Group = 2
 		for _, c := range []struct {
 			perSecond time.Duration
+			size      int
 			want      int64
-		}{{10, 2}, {200, 1}, {10, 2}} {
+		}{{10, 1, 2}, {200, 10, 1}, {50, 4, 2}, {10, 100, 1}, {10, 1, 2}} {
 			for range 5 * c.perSecond {
 				copies.Store(0)
-				if err := s.In(Outputs).PutBatch(t.Context(), []storage.Small{blob}); err != nil {
+				if err := s.In(Outputs).PutBatch(t.Context(), slices.Repeat([]storage.Small{blob}, c.size)); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(time.Second / c.perSecond)
 			}
 			if got := copies.Load(); got != c.want {
-				t.Errorf("after 5 s at %d batches a second, a batch went to %d peers, want %d", c.perSecond, got, c.want)
+				t.Errorf("after 5 s at %d batches of %d a second, a batch went to %d peers, want %d", c.perSecond, c.size, got, c.want)
 			}
 		}
 	})

@@ -113,7 +113,7 @@ func (s *Store) putGroup(ctx context.Context, area Area, blobs []storage.Small) 
 	if s.shared(area, 0) {
 		return s.local[area].PutBatch(ctx, blobs)
 	}
-	pieces, count := split(area, blobs), len(blobs)
+	pieces, count := s.split(area, blobs), len(blobs)
 	replicate := func(stored bool) error {
 		for _, r := range pieces {
 			r.stored = stored
@@ -137,7 +137,7 @@ func (s *Store) putGroup(ctx context.Context, area Area, blobs []storage.Small) 
 }
 
 // split copies a batch into pieces that a peer takes in one request.
-func split(area Area, blobs []storage.Small) (pieces []replication) {
+func (s *Store) split(area Area, blobs []storage.Small) (pieces []replication) {
 	for part := range parts(blobs) {
 		r := replication{payload: payload{area: area}}
 		if slices.ContainsFunc(part, func(b storage.Small) bool { return b.Group == 0 }) {
@@ -145,6 +145,7 @@ func split(area Area, blobs []storage.Small) (pieces []replication) {
 			detach(r.blobs, nil)
 		} else {
 			r.parcel, r.group = NewParcel(part), part[0].Group
+			r.busy = s.parcels.note(len(part))
 		}
 		pieces = append(pieces, r)
 	}

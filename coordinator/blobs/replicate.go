@@ -82,6 +82,7 @@ type replication struct {
 	stored bool                   // on this node
 	has    func(task.NodeID) bool // peers that are known to have them; nil: none
 	group  uint64                 // of a parcel; blobs of one group go to the same peers
+	busy   bool                   // the parcel is to go to a majority only
 
 	// deferRest, if set, has the blobs sent to a majority only, and is then called with the voters that were left out.
 	deferRest func(voters []Peer)
@@ -124,8 +125,7 @@ func (s *Store) replicateOnce(ctx context.Context, r replication) error {
 		}
 	}
 	var hedge <-chan time.Time
-	busy := r.parcel != nil && s.parcels.note()
-	if !busy && r.deferRest == nil {
+	if !r.busy && r.deferRest == nil {
 		ask(len(unasked))
 	} else {
 		ask(m.missing())
