@@ -89,7 +89,12 @@ func (c *Client) Expiring(ctx context.Context) ([]protocol.JobView, error) {
 // Kept returns the jobs and chains that have ended and still have their results. filter holds the query parameters of
 // protocol.PathKept.
 func (c *Client) Kept(ctx context.Context, filter url.Values) (jobs []protocol.JobView, err error) {
-	for page := (protocol.KeptPage{}); !page.Done; {
+	const maxPages = 1000
+	var page protocol.KeptPage
+	for pages := 0; !page.Done; pages++ {
+		if pages == maxPages {
+			return nil, fmt.Errorf("the list of jobs is longer than %d pages; select fewer jobs, for example by project", maxPages)
+		}
 		filter.Set("from", strconv.Itoa(page.Next))
 		if page, err = account.Get[protocol.KeptPage](ctx, c.account, protocol.PathKept+"?"+filter.Encode()); err != nil {
 			return nil, err
