@@ -62,6 +62,7 @@ func (c *RestoreCommand) Run(a *terminal.Terminal) error {
 		Data    string  `json:"data"`
 		Seconds float64 `json:"seconds"`
 	}{done, c.Data, secondsSince(began)})
+	sayMissing(a, done.Missing) // first, because a long list would bury the next steps
 	a.Say("Restored cluster %s, as of log entry %d, into %s: %s of programs and inputs, %s of results, in %s.",
 		m.Cluster, m.Index, c.Data, terminal.Plural(m.Public, "blob"), terminal.Plural(m.Outputs, "blob"), quantity.DurationText(time.Since(began)))
 	if done.URL != "" {
@@ -75,7 +76,6 @@ func (c *RestoreCommand) Run(a *terminal.Terminal) error {
 	if done.NewFingerprint && !c.Fork {
 		a.Say("WARNING: volunteers identify the cluster by a fingerprint that this node does not have. Unless the node serves the old certificate (--tls-cert), every volunteer will need a new address. To avoid that, delete %s and restore again with --cluster-key FILE, using cluster.key from an old data directory.", c.Data)
 	}
-	sayMissing(a, done.Missing)
 	return nil
 }
 

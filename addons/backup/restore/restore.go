@@ -195,6 +195,9 @@ type restorer struct {
 
 func (r *restorer) readBackup(ctx context.Context) (err error) {
 	r.manifest, r.state, err = backupfile.Check(ctx, r.cfg.File)
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("%w; restore from another backup, or from the data directory of a stopped coordinator", err)
+	}
 	return err
 }
 
