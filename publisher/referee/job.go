@@ -208,7 +208,8 @@ func (j *job) run(ctx context.Context, request func() (sandbox.Request, error)) 
 	return runner.Run(ctx, q, nil)
 }
 
-// Rerun runs one task of a cluster's job on this machine.
+// Rerun runs one task of a cluster's job on this machine. A reduction reads its inputs without errata, as the cluster's
+// did, so that it gives the stored bytes.
 func (r *Referee) Rerun(ctx context.Context, id task.JobID, level uint8, i uint64) (o sandbox.Outcome, err error) {
 	encoded, err := r.specOf(ctx, protocol.JobView{Job: id})
 	if err != nil {
@@ -221,11 +222,11 @@ func (r *Referee) Rerun(ctx context.Context, id task.JobID, level uint8, i uint6
 	if level >= spec.Levels() || i >= spec.Count(level) {
 		return o, fmt.Errorf("%w: job %s has no such task", publisher.ErrAnswer, id)
 	}
-	j := r.newJob(id, spec, r.clusterResults(id, spec))
+	j := r.newJob(id, spec, nil)
 	below := map[uint64]result{}
 	if level > 0 { // a rerun is no secret, so it need not read the whole level
 		from, to := spec.ReduceGroup(level, i)
-		err := r.readRange(ctx, id, level-1, from, to, true, func(k uint64, got result) { below[k] = got })
+		err := r.readRange(ctx, id, level-1, from, to, true, nil, func(k uint64, got result) { below[k] = got })
 		if err != nil || uint64(len(below)) != to-from {
 			return o, cmp.Or(err, errIncomplete)
 		}

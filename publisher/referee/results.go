@@ -69,13 +69,18 @@ func (j *job) readLevel(ctx context.Context, level uint8, files bool, wanted fun
 // clusterResults reads a job's results from its cluster, including the provisional ones.
 func (r *Referee) clusterResults(id task.JobID, spec *task.JobSpec) results {
 	return func(ctx context.Context, level uint8, files bool, fn func(uint64, result)) error {
-		return r.readRange(ctx, id, level, 0, spec.Count(level), files, fn)
+		errata, err := r.errata(ctx, id, level, spec.Count(level))
+		if err != nil {
+			return err
+		}
+		return r.readRange(ctx, id, level, 0, spec.Count(level), files, errata, fn)
 	}
 }
 
-// readRange calls fn for the results of a level's tasks in [from, to), with errata applied.
-func (r *Referee) readRange(ctx context.Context, id task.JobID, level uint8, from, to uint64, files bool, fn func(uint64, result)) error {
-	errata, err := r.errata(ctx, id, level, to)
+// readRange calls fn for the results of a level's tasks in [from, to), with the given errata applied.
+func (r *Referee) readRange(ctx context.Context, id task.JobID, level uint8, from, to uint64, files bool,
+	errata map[uint64]protocol.ErratumView, fn func(uint64, result),
+) (err error) {
 	for err == nil && from < to {
 		var page protocol.ResultPage
 		page, err = r.page(ctx, id, level, protocol.ResultsQuery{From: from, Limit: int(min(protocol.MaxPage, to-from)), Brief: !files, Inline: files})
