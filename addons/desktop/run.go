@@ -20,7 +20,6 @@ import (
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/remote"
-	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/task"
@@ -72,7 +71,7 @@ func (c *RunCommand) Run(a *app, lab Lab) error {
 
 	s := &session{RunCommand: c, lab: lab, sensors: sensors, screen: newScreen(a)}
 	s.simulation, _ = sensors.(Simulation)
-	s.card = gpu.NewLender(gpu.Helper{Eager: os.Getenv(sandbox.Urgent) != ""}, func(why error) { s.tell(steer.CardEvent(why)) })
+	s.card = gpu.NewLender(gpu.Helper{Eager: urgent()}, func(why error) { s.tell(steer.CardEvent(why)) })
 	defer s.card.Allow(offload.Off, false)
 	cluster, stopped, err := s.open(a)
 	if stopped {
