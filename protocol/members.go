@@ -144,7 +144,12 @@ type Loss struct {
 }
 
 // String describes the loss for people.
-func (l Loss) String() string { return cmp.Or(l.For, "blob "+l.Digest.Short()) }
+func (l Loss) String() string {
+	if l.Digest.IsZero() {
+		return cmp.Or(l.For, "an output whose task is not known yet")
+	}
+	return cmp.Or(l.For, "blob "+l.Digest.Short())
+}
 
 // PathReclaim makes all nodes delete their unused blobs now: POST, followed by a random positive number. The answer is a
 // list of ReclaimView. Repeat the request with the same number until no node is running.
