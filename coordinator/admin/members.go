@@ -98,7 +98,7 @@ func (c *Client) AwaitVote(ctx context.Context, name task.NodeID, limit time.Dur
 			return true
 		}
 		seen = true
-		if m.Waits != reason {
+		if m.Waits != reason && m.Role != protocol.RoleVoter { // a voter's counts are reset
 			reason = m.Waits
 			say("%s has copied %s (%s)%s", name, terminal.Plural(m.Copied, "blob"), quantity.BytesText(m.CopiedBytes), Because(reason))
 		}
