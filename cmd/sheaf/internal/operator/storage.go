@@ -24,21 +24,23 @@ func (c *storageCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	var silent []error
 	for i, url := range c.Server {
 		ctx, cancel := context.WithTimeout(a.Context, c.Timeout)
 		var v protocol.StorageView
 		err := s.Remote.GetJSONAt(ctx, url, protocol.PathStorage, &v)
 		cancel()
 		if err != nil {
-			return err
+			silent = append(silent, err)
+			continue
 		}
 		a.Print(v)
-		if i > 0 {
+		if i > len(silent) {
 			a.Say("")
 		}
 		sayStorage(a, &v)
 	}
-	return nil
+	return errors.Join(silent...)
 }
 
 func (c *storageCommand) reclaim(a *app) error {
@@ -66,7 +68,7 @@ func sayStorage(a *app, v *protocol.StorageView) {
 	a.Say("Programs, inputs, sheaves: %s%s", blobsText(v.Public.Bytes, v.Public.Blobs), quotaText(v.Public.Quota))
 	a.Say("Outputs:                   %s%s", blobsText(v.Outputs.Bytes, v.Outputs.Blobs), quotaText(v.Outputs.Quota))
 	k := v.Scrub
-	a.Say("Checked for damage:        %s, at %s a second; this scan found %d damaged, %d of them repaired", blobsText(k.Bytes, k.Blobs), quantity.BytesText(k.Pace), k.Damaged, k.Repaired)
+	a.Say("Checked for damage:        %s, at %s a second; the routine scan has come across %d damaged, %d of them repaired", blobsText(k.Bytes, k.Blobs), quantity.BytesText(k.Pace), k.Damaged, k.Repaired)
 	if len(v.Lost) > 0 {
 		a.Say("Damaged or lost:           %s without a good copy; run 'sheaf operator repair'", terminal.Plural(len(v.Lost), "blob"))
 	} else {
@@ -82,7 +84,7 @@ func sayStorage(a *app, v *protocol.StorageView) {
 		a.Say("    from the bucket, while this coordinator was the leader; %s set aside, and %s of unfinished uploads removed", blobsText(v.Collect.AsideBytes, v.Collect.Aside), terminal.Plural(v.Collect.Unfinished, "fragment"))
 	}
 	if v.Collect.Failed != "" {
-		a.Say("    nothing could be deleted last time: %s", v.Collect.Failed)
+		a.Say("    the latest attempt reported: %s", v.Collect.Failed)
 	}
 }
 
