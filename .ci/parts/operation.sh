@@ -24,7 +24,7 @@ limits() {
   tests ./cmd/sheaf -run "$(scripts power steer)" -args -long
 }
 
-operating=(clusters https kernels load members restore_identity)
+operating=(archived clusters https kernels load members rescue restore_identity)
 check long backups "$OPERATOR $AGENT $(script_files "${operating[@]}")"
 backups() {
   step "long stories of clusters: backups under load, https"
