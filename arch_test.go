@@ -53,6 +53,7 @@ var addons = []struct{ name, imports string }{
 	{"gpu", ""},
 	{"containers", ""},
 	{"mirror", ""},
+	{"certificates", ""},
 	{"s3", ""},
 	{"backup", "s3"},
 	{"environments", "containers"},
@@ -62,7 +63,7 @@ var addons = []struct{ name, imports string }{
 	{"porting", "containers environments gpu python"},
 	{"commons", "porting"},
 	{"site", "commons tables"},
-	{"boinc", "site"},
+	{"boinc", "certificates site"},
 	{"desktop", "commons containers gpu site"},
 	{"batch", "containers desktop"},
 }
@@ -116,7 +117,7 @@ var confined = map[string][]string{
 	"github.com/google/jsonschema-go":   {}, // tests alone
 	"mvdan.cc/sh/v3":                    {"addons/slurm", "addons/environments/layers"},
 	"aead.dev/minisign":                 {"addons/desktop/update", "deploy/release", "addons/site/download"},
-	"net/http":                          {"lab/s3test", "addons/backup/backupapi", "addons/desktop/control", "addons/desktop/page", "addons/desktop/update", "addons/commons/power", "addons/commons/feed", "addons/commons/loans", "coordinator", "coordinator/addon", "coordinator/blobs", "coordinator/peers", "coordinator/front", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "addons/site", "coordinator/uploads", "coordinator/reclaim", "coordinator/members", "lab/coordinatortest", "lab/bench", "lab/sybil", "lab/processes", "internal/remote", "internal/remote/http", "internal/remote/proxy", "addons/site/tab", "lab/tabtest", "addons/mirror", "storage/parts", "addons/s3", "coordinator/gate", "addons/boinc/gateway", "cmd/sheaf/internal/operator", "addons/commons/logcopy", "addons/commons/forecasts", "addons/environments/tools"},
+	"net/http":                          {"lab/s3test", "addons/backup/backupapi", "addons/desktop/control", "addons/desktop/page", "addons/desktop/update", "addons/commons/power", "addons/commons/feed", "addons/commons/loans", "coordinator", "coordinator/addon", "coordinator/blobs", "coordinator/peers", "coordinator/front", "addons/certificates", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "addons/site", "coordinator/uploads", "coordinator/reclaim", "coordinator/members", "lab/coordinatortest", "lab/bench", "lab/sybil", "lab/processes", "internal/remote", "internal/remote/http", "internal/remote/proxy", "addons/site/tab", "lab/tabtest", "addons/mirror", "storage/parts", "addons/s3", "coordinator/gate", "addons/boinc/gateway", "cmd/sheaf/internal/operator", "addons/commons/logcopy", "addons/commons/forecasts", "addons/environments/tools"},
 }
 
 var listImports = sync.OnceValues(func() ([]byte, error) {

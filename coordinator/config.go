@@ -235,6 +235,8 @@ func (c *Config) completeHTTPS(host string, port int) error {
 		return fmt.Errorf("--advertise %q: remote clients would use plain HTTP, which can be read and modified in transit; advertise an https:// URL, or add --tls off if this is intended", c.Advertise)
 	case c.Addons != nil:
 		return c.Addons.CheckFront(front.Config{Kind: kind, Address: a, Dir: c.Dir, Cert: c.HTTPS.Cert, Key: c.HTTPS.Key, Now: c.Wall})
+	case kind == front.Files, kind == front.ACME:
+		return errors.New("coordinator: an external certificate needs Config.Addons")
 	}
 	return nil
 }

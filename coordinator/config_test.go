@@ -78,7 +78,7 @@ func TestEncryptionForClients(t *testing.T) {
 		{"10.0.0.1:7710", "", HTTPS{Cert: "a", Key: "b", Encryption: EncryptNot}, "", "more than one certificate source"},
 		{"10.0.0.1:7710", "", HTTPS{Encryption: "maybe"}, "", "auto, own or off"},
 	} {
-		cfg := Config{Dir: "n1", Listen: k.listen, Advertise: k.advertise, HTTPS: k.https, Logger: slog.New(slog.DiscardHandler)}
+		cfg := Config{Dir: "n1", Listen: k.listen, Advertise: k.advertise, HTTPS: k.https, Addons: fullnode.Addons{}, Logger: slog.New(slog.DiscardHandler)}
 		err := cfg.complete()
 		if k.says != "" && (err == nil || !strings.Contains(err.Error(), k.says)) || k.says == "" && (err != nil || cfg.Advertise != k.want) {
 			t.Errorf("%+v: got %q, %v; want %q, %q", k, cfg.Advertise, err, k.want, k.says)

@@ -275,6 +275,9 @@ func (c *Coordinator) openFront(id *members.Identity, previous protocol.Address)
 		Kind: kind, Address: a, Previous: previous, Dir: c.cfg.Dir, Authority: authority, Cert: h.Cert, Key: h.Key,
 		Domains: h.Domains, Email: h.Email, Directory: h.Directory, Challenges: c.challenges, Now: c.cfg.Wall, Logger: c.cfg.Logger,
 	})
+	if err == nil && kind != front.Plain && c.cfg.Addons != nil {
+		c.front.External, err = c.cfg.Addons.Certificates(c.front)
+	}
 	if err != nil {
 		return err
 	}

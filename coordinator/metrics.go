@@ -131,13 +131,13 @@ func (a *Assembly) writeNode(m *metrics.Writer) {
 			m.Gauge("sheaf_problem", "Always 1, for each problem that sheaf operator health reports.", 1, "kind", p.Kind, "member", string(p.Node))
 		}
 	}
-	end, due := a.parts.Front.End()
+	certificate := a.parts.Front.Status()
 	until := math.Inf(1)
-	if !end.IsZero() {
-		until = float64(end.Unix())
+	if !certificate.End.IsZero() {
+		until = float64(certificate.End.Unix())
 	}
 	m.Gauge("sheaf_certificate_end_seconds", "When the client-facing certificate expires, in Unix time; +Inf if there is none, or if this node renews it.", until)
-	m.Flag("sheaf_certificate_due", "Whether the client-facing certificate is overdue for renewal.", due)
+	m.Flag("sheaf_certificate_due", "Whether the client-facing certificate is overdue for renewal.", certificate.Due)
 	m.Gauge("sheaf_term", "The current Raft term, which increases with each election.", float64(s.Term))
 	m.Gauge("sheaf_log_last_index", "Index of the last entry in this node's log.", float64(s.Last))
 	m.Gauge("sheaf_log_commit_index", "Index of the last entry that this node knows to be committed.", float64(s.Commit))

@@ -1,11 +1,11 @@
 # shellcheck shell=bash
 # What operators and volunteers do: certificates, BOINC, backups, limits.
 
-check short certificates test:coordinator/front
+check short certificates test:addons/certificates
 certificates() {
   step "certificates from Pebble, Let's Encrypt's test server, with and without account binding"
   install_tool github.com/letsencrypt/pebble/v2/cmd/...@v2.10.3
-  tests ./coordinator/front -run WithPebble -args -pebble "$TOOLS"
+  tests ./addons/certificates -run WithPebble -args -pebble "$TOOLS"
 }
 
 check short boinc_application test:addons/boinc/boincapp

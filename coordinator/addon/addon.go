@@ -32,6 +32,9 @@ type Set interface {
 	// the node writes anything.
 	CheckFront(front.Config) error
 
+	// Certificates returns the source of external certificates for a node that speaks HTTPS.
+	Certificates(*front.Front) (front.Source, error)
+
 	// Attach builds the add-ons, before the node serves its first request. It must not start any goroutines.
 	Attach(Core) Hooks
 }

@@ -1,26 +1,20 @@
 // Package front chooses the certificate that a coordinator shows to each client.
 //
 // A coordinator that speaks HTTPS always has the cluster's own certificate. It may also have an external certificate,
-// from files or from an ACME authority. Callers that pin the cluster's fingerprint can connect in either case, so adding,
-// renewing or removing an external certificate cuts none of them off. An unusable certificate never replaces a working one.
+// which an add-on supplies. Callers that pin the cluster's fingerprint can connect in either case, so adding, renewing
+// or removing an external certificate cuts none of them off.
 package front
 
 import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"log/slog"
 	"net"
 	"slices"
-	"sync/atomic"
 	"time"
 
-	"golang.org/x/crypto/acme"
-	"golang.org/x/sync/errgroup"
-
 	"github.com/sheafgrid/sheaf/coordinator/peers"
-	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -30,7 +24,7 @@ type Kind uint8
 
 const (
 	Plain Kind = iota // no certificate at all: plain HTTP
-	Own               // none, unless the operator installs one (see Install)
+	Own               // none, unless the operator installs one
 	Files             // files that the operator names
 	ACME              // an authority like Let's Encrypt
 )
@@ -56,24 +50,43 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Front is the TLS side of a coordinator's port for clients.
-type Front struct {
-	cfg      Config
-	tls      *tls.Config // nil: plain
-	own      *peers.Renewing
-	files    *files                         // nil with Plain and ACME
-	acme     *acmeClient                    // nil without ACME
-	external atomic.Pointer[[]*certificate] // never nil; ACME has one certificate for each name
-	failure  atomic.Pointer[error]          // why the newest external certificate is not in use
-	said     reminder                       // used only by Run
-
-	privatePin task.Digest // see loadPrivatePin
+// Source supplies external certificates. Its methods are called concurrently, and only Run may block.
+type Source interface {
+	// For returns the certificate for a host name, or nil.
+	For(host string) *Certificate
+	// Status describes the certificate for the node's announced address.
+	Status() Status
+	// Run keeps the certificates up to date until ctx ends.
+	Run(ctx context.Context) error
 }
 
-// Open loads the certificates that are on disk. It contacts no authority.
+// Certificate is an external certificate, ready to be served.
+type Certificate struct {
+	*tls.Certificate
+	CrossSigned *tls.Certificate // the same, with a second chain that ends in the cluster's authority, if the issuer is known
+	Pin         task.Digest      // the fingerprint that new clients need; zero if the certificate is publicly trusted
+}
+
+// Status is the condition of an external certificate. It is zero if the operator has asked for none.
+type Status struct {
+	End     time.Time // when the certificate expires; zero if none is in use
+	Due     bool      // its renewal is overdue
+	Trouble error     // why browsers do not get a valid certificate
+	Warning string    // any problem with its remedy, including one that browsers do not notice yet
+}
+
+// Front is the TLS side of a coordinator's port for clients. Its fields may be changed until it serves a connection.
+type Front struct {
+	Config
+	TLS      *tls.Config // nil for plain HTTP
+	External Source      // may be nil
+
+	own *peers.Renewing
+}
+
+// Open returns a front that has only the cluster's own certificate.
 func Open(cfg Config) (f *Front, err error) {
-	f = &Front{cfg: cfg}
-	f.use()
+	f = &Front{Config: cfg}
 	if cfg.Kind == Plain {
 		return f, nil
 	}
@@ -82,90 +95,65 @@ func Open(cfg Config) (f *Front, err error) {
 		return nil, err
 	}
 	// HTTP/2 is left out: it would gain clients nothing, and has more that a stranger can try.
-	f.tls = &tls.Config{
+	f.TLS = &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, Time: cfg.Now, GetCertificate: f.choose,
 		DynamicRecordSizingDisabled: true, // package uplink recognises a download by the size of its first write
-	}
-	switch cfg.Kind {
-	case ACME:
-		return f, f.openACME()
-	case Own:
-		f.files = &files{cert: Installed(cfg.Dir), key: Installed(cfg.Dir), optional: true}
-	default:
-		f.files = &files{cert: cfg.Cert, key: cfg.Key}
-	}
-	if err := f.loadPrivatePin(); err != nil {
-		return nil, err
-	}
-	if _, err := f.Reload(); err != nil && cfg.Previous.Base == "" {
-		return nil, err
 	}
 	return f, nil
 }
 
-// use replaces the external certificates.
-func (f *Front) use(external ...*certificate) {
-	f.external.Store(&external)
-	f.failure.Store(nil)
-}
-
 // externalFor returns the external certificate for a host name, or nil.
-func (f *Front) externalFor(host string) *certificate {
-	for _, c := range *f.external.Load() {
-		if !c.pin.IsZero() || c.Leaf.VerifyHostname(host) == nil { // names do not count under a fingerprint
-			return c
-		}
+func (f *Front) externalFor(host string) *Certificate {
+	if f.External == nil {
+		return nil
 	}
-	return nil
+	return f.External.For(host)
 }
 
 // announced returns the external certificate for the node's announced address, or nil.
-func (f *Front) announced() *certificate {
+func (f *Front) announced() *Certificate {
 	if f == nil {
 		return nil
 	}
-	return f.externalFor(f.cfg.Address.Hostname())
+	return f.externalFor(f.Address.Hostname())
 }
 
 // choose returns the certificate for one handshake.
 func (f *Front) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	if f.acme != nil && slices.Equal(hello.SupportedProtos, []string{acme.ALPNProto}) {
-		return f.acme.manager.GetCertificate(hello)
-	}
 	// Older versions of Sheaf offer no protocols, and do not say whether they pin the cluster's fingerprint.
 	mayPin := len(hello.SupportedProtos) == 0
-	c := f.externalFor(cmp.Or(hello.ServerName, f.cfg.Address.Hostname()))
+	c := f.externalFor(cmp.Or(hello.ServerName, f.Address.Hostname()))
 	switch {
 	case c == nil, slices.Contains(hello.SupportedProtos, protocol.PinProtocol(f.Fingerprint())):
 		return f.own.Certificate(hello)
 	case !mayPin:
 		return c.Certificate, nil
-	case f.cfg.Now().After(c.Leaf.NotAfter):
+	case f.Now().After(c.Leaf.NotAfter):
 		return f.own.Certificate(hello)
 	}
-	return c.crossSigned, nil
+	return c.CrossSigned, nil
 }
 
 // Listener adds TLS to a port.
 func (f *Front) Listener(l net.Listener) net.Listener {
-	if f.tls == nil {
+	if f.TLS == nil {
 		return l
 	}
-	return tls.NewListener(redirectingListener{l, f.cfg.Address.Base}, f.tls)
+	return tls.NewListener(redirectingListener{l, f.Address.Base}, f.TLS)
 }
 
 // Fingerprint returns the fingerprint of the cluster's own authority, or zero for plain HTTP.
 func (f *Front) Fingerprint() task.Digest {
-	if f == nil || f.tls == nil {
+	if f == nil || f.TLS == nil {
 		return task.Digest{}
 	}
-	return f.cfg.Authority.Fingerprint()
+	return f.Authority.Fingerprint()
 }
 
 // Pin returns the fingerprint that a new client needs. It is zero for plain HTTP and for a valid public certificate.
 func (f *Front) Pin() task.Digest {
-	if c := f.announced(); c != nil && !f.cfg.Now().After(c.Leaf.NotAfter) {
-		return c.pin
+	if c := f.announced(); c != nil && !f.Now().After(c.Leaf.NotAfter) {
+		return c.Pin
 	}
 	return f.Fingerprint()
 }
@@ -188,40 +176,25 @@ func (f *Front) ServerPin() task.Digest {
 
 // URL returns the address to announce, with a fingerprint if clients need one. It changes with the certificate.
 func (f *Front) URL() string {
-	a := f.cfg.Address
+	a := f.Address
 	if a.Pin.IsZero() && a.Encrypted() {
 		a.Pin = f.Pin()
 	}
 	return a.String()
 }
 
-const checkEvery = 2 * time.Second
-
-// Run picks up new certificates and logs problems, until ctx ends.
-func (f *Front) Run(ctx context.Context) error {
-	g, ctx := errgroup.WithContext(ctx)
-	if f.acme != nil {
-		g.Go(func() error { return f.runACME(ctx) })
+// Status describes the external certificate.
+func (f *Front) Status() Status {
+	if f == nil || f.External == nil {
+		return Status{}
 	}
-	if f.cfg.Challenges != nil {
-		g.Go(func() error { return f.serveChallenges(ctx) })
-	}
-	f.remind()
-	err := pace.Every(ctx, checkEvery, func() error {
-		changed, _ := f.Reload() // remind logs the error
-		if changed {
-			f.logChange()
-		}
-		f.remind()
-		return nil
-	})
-	return errors.Join(err, g.Wait())
+	return f.External.Status()
 }
 
-func (f *Front) logChange() {
-	if c := f.announced(); c != nil {
-		f.cfg.Logger.Info("serving a new certificate", "address", f.URL(), "issuer", c.Leaf.Issuer.CommonName, "expires", c.Leaf.NotAfter)
-	} else {
-		f.cfg.Logger.Info("serving the cluster's own certificate", "address", f.URL())
+// Run keeps any external certificate up to date until ctx ends.
+func (f *Front) Run(ctx context.Context) error {
+	if f.External == nil {
+		return nil
 	}
+	return f.External.Run(ctx)
 }

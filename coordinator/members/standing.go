@@ -192,7 +192,7 @@ func (m *Members) Ready() error {
 	case s.Commit > s.Applied+readyLag:
 		return fmt.Errorf("it is %d entries behind", s.Commit-s.Applied)
 	}
-	return cmp.Or(m.probe.Get(probeEvery, m.writeProbe), m.cfg.Front.Trouble(), m.awaitsVote())
+	return cmp.Or(m.probe.Get(probeEvery, m.writeProbe), m.cfg.Front.Status().Trouble, m.awaitsVote())
 }
 
 // probeEvery is how often the disk is tried, at most.

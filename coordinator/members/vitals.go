@@ -34,8 +34,8 @@ func (m *Members) ownVitals() *Vitals {
 	}
 	v.BucketError, _ = m.Monitor.bucketError.Load().(string)
 	v.Elections, v.Lost = m.node.Elections(), len(m.cfg.Blobs.Lost())
-	v.CertificateEnd, v.CertificateDue = m.cfg.Front.End()
-	v.CertificateWarning = m.cfg.Front.Warning()
+	certificate := m.cfg.Front.Status()
+	v.CertificateEnd, v.CertificateDue, v.CertificateWarning = certificate.End, certificate.Due, certificate.Warning
 	v.NotReady = errorText(m.Ready())
 	v.Wall = m.cfg.Wall()
 	return v

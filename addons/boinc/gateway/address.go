@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/certificates"
 	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -49,7 +50,7 @@ func CheckMembers(members []protocol.Member) error {
 // CheckFront refuses an address or a certificate that BOINC clients could not use safely.
 func CheckFront(c front.Config) error {
 	if c.Kind == front.Own {
-		installed := front.Installed(c.Dir)
+		installed := certificates.Installed(c.Dir)
 		if !fsutil.Exists(installed) {
 			return ErrCertificate
 		}
@@ -63,7 +64,7 @@ func CheckFront(c front.Config) error {
 	if err := CheckAddress(c.Address.String()); err != nil || c.Kind != front.Files {
 		return err
 	}
-	if err := front.Trusted(c.Cert, c.Key, host, c.Now()); err != nil {
+	if err := certificates.Trusted(c.Cert, c.Key, host, c.Now()); err != nil {
 		return fmt.Errorf("%w. %w", err, ErrCertificate)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/backup/backupapi"
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+	"github.com/sheafgrid/sheaf/addons/certificates"
 	"github.com/sheafgrid/sheaf/addons/commons/forecasts"
 	"github.com/sheafgrid/sheaf/addons/commons/grids"
 	"github.com/sheafgrid/sheaf/addons/commons/loans"
@@ -22,8 +23,8 @@ import (
 	"github.com/sheafgrid/sheaf/internal/pace"
 )
 
-// Addons is an addon.Set with the website, the BOINC gateway, lending, forecasts, carbon data, container images and
-// backups. The zero value is ready to use.
+// Addons is an addon.Set with the website, the BOINC gateway, lending, forecasts, carbon data, container images,
+// backups and public certificates. The zero value is ready to use.
 type Addons struct {
 	Downloads   *download.Offer // the files that /give offers, if any; the caller closes them
 	BOINC       *gateway.Config // if nil, BOINC clients are served only once the cluster has an application
@@ -41,6 +42,9 @@ func (a Addons) CheckFront(cfg front.Config) error {
 	}
 	return nil
 }
+
+// Certificates implements addon.Set.
+func (Addons) Certificates(f *front.Front) (front.Source, error) { return certificates.Open(f) }
 
 // Attach implements addon.Set.
 func (a Addons) Attach(core addon.Core) addon.Hooks {

@@ -5,6 +5,7 @@ package operator
 import (
 	"github.com/sheafgrid/sheaf/addons/backup"
 	"github.com/sheafgrid/sheaf/addons/boinc"
+	"github.com/sheafgrid/sheaf/addons/certificates"
 	"github.com/sheafgrid/sheaf/addons/commons"
 	"github.com/sheafgrid/sheaf/addons/mirror"
 	"github.com/sheafgrid/sheaf/addons/python"
@@ -46,7 +47,7 @@ type Command struct {
 	Mirror      mirror.AnnounceCommand   `cmd:"" help:"Announce a mirror, or remove one."`
 	Python      python.PublishCommand    `cmd:"" help:"Publish the Python runtime, for publishers who do not have it."`
 	BOINC       boinc.OperatorCommand    `cmd:"" help:"Serve BOINC clients, and sign the program that they run." name:"boinc"`
-	Certificate certificateCommand       `cmd:"" help:"Install, renew, show or remove a coordinator's public certificate."`
+	Certificate certificates.Command     `cmd:"" help:"Install, renew, show or remove a coordinator's public certificate."`
 	Backup      backup.Command           `cmd:"" help:"Back up a running cluster."`
 	Fsck        fsckCommand              `cmd:"" help:"Check a backup, or the data directory of a stopped node."`
 	Repair      repairCommand            `cmd:"" help:"Put back lost files, from good copies or by computing them again."`

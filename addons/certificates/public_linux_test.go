@@ -1,4 +1,4 @@
-package front_test
+package certificates_test
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/certificates"
 	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/lab/certtest"
@@ -65,7 +66,7 @@ func released(pin task.Digest) *tls.Config {
 }
 
 // checkCallers connects in every way. Callers without the cluster's fingerprint need a public certificate.
-func checkCallers(t *testing.T, f *front.Front, url string, isPublic bool) {
+func checkCallers(t *testing.T, f *port, url string, isPublic bool) {
 	t.Helper()
 	for name, k := range map[string]struct {
 		config *tls.Config
@@ -99,14 +100,14 @@ func TestGoingPublicAndBack(t *testing.T) {
 			asWindowsSavesIt := slices.Concat([]byte("\ufeff"), bytes.ReplaceAll(public.Issue("*.example", nextMonth), []byte("\n"), []byte("\r\n")))
 			for _, text := range [][]byte{public.Issue("one.example", nextMonth), asWindowsSavesIt} {
 				path := save(t, text)
-				must(front.Install(dir, path, path, "one.example", time.Now()))
-				must(f.Reload())
+				must(certificates.Install(dir, path, path, "one.example", time.Now()))
+				must(f.source.Reload())
 				checkCallers(t, f, url, true)
 			}
-			if err := front.Uninstall(dir); err != nil {
+			if err := certificates.Uninstall(dir); err != nil {
 				t.Fatal(err)
 			}
-			must(f.Reload())
+			must(f.source.Reload())
 			checkCallers(t, f, url, false)
 		})
 	}
@@ -145,17 +146,17 @@ func TestBadCertificatesChangeNothing(t *testing.T) {
 			if err := os.WriteFile(path, bad, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := front.Install(t.TempDir(), path, path, "one.example", time.Now()); err == nil || !strings.Contains(err.Error(), cause) {
+			if _, err := certificates.Install(t.TempDir(), path, path, "one.example", time.Now()); err == nil || !strings.Contains(err.Error(), cause) {
 				t.Errorf("Install: %v", err)
 			}
-			if _, err := f.Reload(); err == nil || !strings.Contains(f.Warning(), cause) || f.Trouble() != nil {
-				t.Errorf("Reload: %v, with the warning %q", err, f.Warning())
+			if _, err := f.source.Reload(); err == nil || !strings.Contains(f.Status().Warning, cause) || f.Status().Trouble != nil {
+				t.Errorf("Reload: %v, with the warning %q", err, f.Status().Warning)
 			}
 			checkCallers(t, f, serve(t, f), true)
 			restarted := open(t, config)
 			checkCallers(t, restarted, serve(t, restarted), false)
-			if !strings.Contains(restarted.Warning(), cause) {
-				t.Errorf("after a restart, the warning is %q", restarted.Warning())
+			if !strings.Contains(restarted.Status().Warning, cause) {
+				t.Errorf("after a restart, the warning is %q", restarted.Status().Warning)
 			}
 		})
 	}
@@ -170,7 +171,7 @@ func TestPinnedCertificateForAnotherNameSurvivesAnUpgrade(t *testing.T) {
 	for _, config.Key = range []string{key, "missing", key} {
 		f := open(t, config)
 		if (f.URL() == previous.String()) != (config.Key == key) {
-			t.Errorf("with the key %s, the node announces %s: %s", config.Key, f.URL(), f.Warning())
+			t.Errorf("with the key %s, the node announces %s: %s", config.Key, f.URL(), f.Status().Warning)
 		}
 		config.Previous.Pin = f.Pin()
 	}
@@ -183,7 +184,7 @@ func TestCertificateWithoutItsChainIsRefused(t *testing.T) {
 	previous := protocol.Address{Base: one.Base, Pin: a.Fingerprint()}
 	f := open(t, front.Config{Kind: front.Files, Address: one, Cert: save(t, pem.EncodeToMemory(leaf)), Key: save(t, key), Authority: a, Previous: previous})
 	checkCallers(t, f, serve(t, f), false)
-	if !strings.Contains(f.Warning(), "full chain") {
-		t.Errorf("the warning is %q", f.Warning())
+	if !strings.Contains(f.Status().Warning, "full chain") {
+		t.Errorf("the warning is %q", f.Status().Warning)
 	}
 }

@@ -1,4 +1,4 @@
-package front
+package certificates
 
 import (
 	"bytes"
@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/text/textfile"
 	"github.com/sheafgrid/sheaf/task"
@@ -78,75 +79,75 @@ func (f *files) parse(text []byte) (*tls.Certificate, error) {
 }
 
 // Reload reads the certificate's files again. After an error, the previous certificate stays in use.
-func (f *Front) Reload() (changed bool, err error) {
-	if f.files == nil {
+func (s *Source) Reload() (changed bool, err error) {
+	if s.files == nil {
 		return false, nil
 	}
-	f.files.mu.Lock()
-	defer f.files.mu.Unlock()
-	changed, err = f.reload()
+	s.files.mu.Lock()
+	defer s.files.mu.Unlock()
+	changed, err = s.reload()
 	if !fsutil.IsOutOfDescriptors(err) { // which says nothing about the files
-		f.failure.Store(&err)
+		s.failure.Store(&err)
 	}
 	return changed, err
 }
 
-func (f *Front) reload() (changed bool, err error) {
-	text, err := f.files.read()
-	if f.files.optional && errors.Is(err, fs.ErrNotExist) {
-		changed, f.files.inUse = f.files.inUse != nil, nil
-		f.use()
+func (s *Source) reload() (changed bool, err error) {
+	text, err := s.files.read()
+	if s.files.optional && errors.Is(err, fs.ErrNotExist) {
+		changed, s.files.inUse = s.files.inUse != nil, nil
+		s.use()
 		return changed, nil
 	}
-	if err != nil || bytes.Equal(text, f.files.inUse) {
+	if err != nil || bytes.Equal(text, s.files.inUse) {
 		return false, err
 	}
-	parsed, err := f.files.parse(text)
+	parsed, err := s.files.parse(text)
 	if err != nil {
 		return false, err
 	}
-	c := f.prepare(parsed)
-	if err := f.check(c); err != nil {
-		return false, f.files.refuse(err)
+	c := s.prepare(parsed)
+	if err := s.check(c); err != nil {
+		return false, s.files.refuse(err)
 	}
-	f.files.inUse = text
-	f.use(c)
+	s.files.inUse = text
+	s.use(c)
 	return true, nil
 }
 
 // check refuses a certificate that would lock out callers who can connect now.
-func (f *Front) check(c *certificate) error {
-	err := checkDates(c.Leaf, f.cfg.Now())
-	if !c.pin.IsZero() && (c.pin == f.privatePin || c.pin == f.cfg.Address.Pin) {
+func (s *Source) check(c *front.Certificate) error {
+	err := checkDates(c.Leaf, s.front.Now())
+	if !c.Pin.IsZero() && (c.Pin == s.privatePin || c.Pin == s.front.Address.Pin) {
 		return err // clients know this fingerprint, and then names do not count
 	}
-	err = cmp.Or(err, checkName(c.Leaf, f.cfg.Address.Hostname()))
-	if err == nil && f.needsTrust(c) {
-		return checkTrust(c.Certificate, f.cfg.Address.Hostname(), f.cfg.Now())
+	err = cmp.Or(err, checkName(c.Leaf, s.front.Address.Hostname()))
+	if err == nil && s.needsTrust(c) {
+		return checkTrust(c.Certificate, s.front.Address.Hostname(), s.front.Now())
 	}
 	return err
 }
 
 // needsTrust reports whether callers depend on a certificate being publicly trusted. That is so if it replaces a trusted
 // one, or if it lacks the chain that clients with the cluster's fingerprint need.
-func (f *Front) needsTrust(c *certificate) bool {
-	if current := f.announced(); current != nil {
-		return current.pin.IsZero()
+func (s *Source) needsTrust(c *front.Certificate) bool {
+	if current := s.announced(); current != nil {
+		return current.Pin.IsZero()
 	}
-	previous := f.cfg.Previous
-	return f.cfg.Kind == Own || previous.Encrypted() && (previous.Pin.IsZero() || f.privatePin.IsZero() && c.crossSigned == c.Certificate)
+	previous := s.front.Previous
+	return s.front.Kind == front.Own || previous.Encrypted() && (previous.Pin.IsZero() || s.privatePin.IsZero() && c.CrossSigned == c.Certificate)
 }
 
 // loadPrivatePin finds the fingerprint of the last privately issued certificate that the node announced. It is kept in
 // a file, so that a start with unusable files does not forget it.
-func (f *Front) loadPrivatePin() error {
-	path := filepath.Join(f.cfg.Dir, "certificate-pin")
-	if pin := f.cfg.Previous.Pin; !pin.IsZero() && pin != f.Fingerprint() {
-		f.privatePin = pin
+func (s *Source) loadPrivatePin() error {
+	path := filepath.Join(s.front.Dir, "certificate-pin")
+	if pin := s.front.Previous.Pin; !pin.IsZero() && pin != s.front.Fingerprint() {
+		s.privatePin = pin
 		return fsutil.WriteFileAtomic(path, []byte(pin.String()), 0o644)
 	}
 	text, _ := os.ReadFile(path) // most nodes have none
-	f.privatePin, _ = task.ParseDigest(string(text))
+	s.privatePin, _ = task.ParseDigest(string(text))
 	return nil
 }
 

@@ -1,4 +1,4 @@
-package front
+package certificates
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 	"golang.org/x/crypto/acme"
 	"golang.org/x/crypto/acme/autocert"
 
+	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/gate"
 	"github.com/sheafgrid/sheaf/internal/pace"
 )
@@ -35,7 +36,7 @@ const (
 // acmeClient gets and renews certificates. The authority checks each name at its port 443 (TLS-ALPN-01).
 type acmeClient struct {
 	manager *autocert.Manager
-	current map[string]*certificate // by name; after Open, used only by runACME
+	current map[string]*front.Certificate // by name; after Open, used only by runACME
 }
 
 // accountBinding reads the credentials that tie an ACME account to a customer of the authority (RFC 8555, section 7.3.4).
@@ -62,59 +63,66 @@ func adviceFor(err error) string {
 }
 
 // openACME serves the certificates of the last run, so that a restart does not change the node's address.
-func (f *Front) openACME() error {
+func (s *Source) openACME() error {
 	binding, err := accountBinding()
 	if err != nil {
 		return err
 	}
-	cache := filepath.Join(f.cfg.Dir, "acme")
-	f.acme = &acmeClient{current: map[string]*certificate{}, manager: &autocert.Manager{
-		Prompt: autocert.AcceptTOS, Cache: autocert.DirCache(cache), Email: f.cfg.Email, ExternalAccountBinding: binding,
-		HostPolicy: autocert.HostWhitelist(f.cfg.Domains...), Client: &acme.Client{DirectoryURL: f.cfg.Directory},
+	cache := filepath.Join(s.front.Dir, "acme")
+	s.acme = &acmeClient{current: map[string]*front.Certificate{}, manager: &autocert.Manager{
+		Prompt: autocert.AcceptTOS, Cache: autocert.DirCache(cache), Email: s.front.Email, ExternalAccountBinding: binding,
+		HostPolicy: autocert.HostWhitelist(s.front.Domains...), Client: &acme.Client{DirectoryURL: s.front.Directory},
 	}}
-	f.tls.NextProtos = append(f.tls.NextProtos, acme.ALPNProto)
-	for _, name := range f.cfg.Domains {
+	s.front.TLS.NextProtos = append(s.front.TLS.NextProtos, acme.ALPNProto)
+	forClients := s.front.TLS.GetCertificate
+	s.front.TLS.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		if slices.Equal(hello.SupportedProtos, []string{acme.ALPNProto}) {
+			return s.acme.manager.GetCertificate(hello)
+		}
+		return forClients(hello)
+	}
+	for _, name := range s.front.Domains {
 		path := filepath.Join(cache, strings.ToLower(name))
-		if c, err := tls.LoadX509KeyPair(path, path); err == nil && checkDates(c.Leaf, f.cfg.Now()) == nil {
-			f.useACME(name, &c)
+		if c, err := tls.LoadX509KeyPair(path, path); err == nil && checkDates(c.Leaf, s.front.Now()) == nil {
+			s.useACME(name, &c)
 		}
 	}
 	return nil
 }
 
 // useACME serves a certificate for one name, and reports whether it is a new certificate.
-func (f *Front) useACME(name string, c *tls.Certificate) bool {
-	if old := f.acme.current[name]; old != nil && old.Leaf.Equal(c.Leaf) {
+func (s *Source) useACME(name string, c *tls.Certificate) bool {
+	if old := s.acme.current[name]; old != nil && old.Leaf.Equal(c.Leaf) {
 		return false
 	}
-	f.acme.current[name] = f.prepare(c)
-	f.use(slices.Collect(maps.Values(f.acme.current))...)
+	s.acme.current[name] = s.prepare(c)
+	s.use(slices.Collect(maps.Values(s.acme.current))...)
 	return true
 }
 
 // runACME orders missing certificates and picks up those that autocert has renewed. No handshake waits for it.
-func (f *Front) runACME(ctx context.Context) error {
+func (s *Source) runACME(ctx context.Context) error {
 	pause := checkEvery
 	for {
 		var failure error
-		for _, name := range f.cfg.Domains {
-			c, err := f.acme.get(ctx, name)
+		for _, name := range s.front.Domains {
+			c, err := s.acme.get(ctx, name)
 			if err != nil {
 				failure = fmt.Errorf("cannot get a certificate for %s: %w; %s", name, err, adviceFor(err))
 				continue
 			}
-			changed := f.useACME(name, c)
+			changed := s.useACME(name, c)
 			if changed {
-				f.logChange()
+				s.logChange()
 			}
 		}
 		if ctx.Err() != nil {
 			return nil
 		}
-		if failure == nil && f.announced() == nil {
-			failure = fmt.Errorf("--acme does not include the advertised name %s; add it", f.cfg.Address.Hostname())
+		if failure == nil && s.announced() == nil {
+			failure = fmt.Errorf("--acme does not include the advertised name %s; add it", s.front.Address.Hostname())
 		}
-		f.failure.Store(&failure)
+		s.failure.Store(&failure)
 		if failure == nil {
 			pause = checkEvery
 		} else {
@@ -144,17 +152,17 @@ func (a *acmeClient) get(ctx context.Context, name string) (*tls.Certificate, er
 }
 
 // serveChallenges answers the authority on the extra port, and redirects browsers to the node's address.
-func (f *Front) serveChallenges(ctx context.Context) error {
+func (s *Source) serveChallenges(ctx context.Context) error {
 	server := &http.Server{
-		Handler:           http.RedirectHandler(f.cfg.Address.Base+"/", http.StatusTemporaryRedirect),
+		Handler:           http.RedirectHandler(s.front.Address.Base+"/", http.StatusTemporaryRedirect),
 		ReadHeaderTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, IdleTimeout: time.Second, MaxHeaderBytes: 16 << 10,
-		ErrorLog: slog.NewLogLogger(f.cfg.Logger.Handler(), slog.LevelDebug),
+		ErrorLog: slog.NewLogLogger(s.front.Logger.Handler(), slog.LevelDebug),
 	}
-	limited := gate.New(f.cfg.Challenges, gate.Config{Limit: 32, PerHost: 8, Logger: slog.New(slog.DiscardHandler)})
+	limited := gate.New(s.front.Challenges, gate.Config{Limit: 32, PerHost: 8, Logger: slog.New(slog.DiscardHandler)})
 	limited.Attach(server)
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()
-	err := server.Serve(tls.NewListener(limited, f.tls))
+	err := server.Serve(tls.NewListener(limited, s.front.TLS))
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package front
+package certificates
 
 import (
 	"cmp"
@@ -35,9 +35,9 @@ func Uninstall(dir string) error {
 	return fsutil.SyncDir(dir)
 }
 
-// Served returns the chain that a browser gets at an address, without verifying it. It asks until the chain satisfies
+// served returns the chain that a browser gets at an address, without verifying it. It asks until the chain satisfies
 // want, or until a running coordinator must have noticed a change of its files.
-func Served(ctx context.Context, at protocol.Address, want func(chain []*x509.Certificate) bool) ([]*x509.Certificate, error) {
+func served(ctx context.Context, at protocol.Address, want func(chain []*x509.Certificate) bool) ([]*x509.Certificate, error) {
 	u, err := url.Parse(at.Base)
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package front_test
+package certificates_test
 
 import (
 	"crypto/tls"
@@ -93,7 +93,7 @@ func TestAccountBindingWithPebble(t *testing.T) {
 	t.Cleanup(func() { _ = challenges.Close() })
 	directory, _ := startPebble(t, challenges.Addr().(*net.TCPAddr).Port, true)
 	config := front.Config{Kind: front.ACME, Address: one, Domains: []string{"one.example"}, Directory: directory}
-	start := func(id, key string) *front.Front {
+	start := func(id, key string) *port {
 		t.Setenv("SHEAF_ACME_EAB_KID", id)
 		t.Setenv("SHEAF_ACME_EAB_HMAC", key)
 		f := open(t, config)
@@ -102,8 +102,8 @@ func TestAccountBindingWithPebble(t *testing.T) {
 	}
 	for id, key := range map[string]string{"": "", "lab": "AAAA" + bindingKey, "stranger": bindingKey} {
 		f := start(id, key)
-		await(t, "the refusal", func() bool { return f.LastFailure() != nil })
-		if said := f.LastFailure().Error(); !strings.Contains(said, "SHEAF_ACME_EAB_KID") || strings.Contains(said, bindingKey) {
+		await(t, "the refusal", func() bool { return f.source.LastFailure() != nil })
+		if said := f.source.LastFailure().Error(); !strings.Contains(said, "SHEAF_ACME_EAB_KID") || strings.Contains(said, bindingKey) {
 			t.Errorf("with the key ID %q: %s", id, said)
 		}
 	}
@@ -116,7 +116,7 @@ func TestMalformedAccountBindingIsRefused(t *testing.T) {
 	for _, c := range [][2]string{{"lab", ""}, {"", bindingKey}, {"lab", bindingKey + "!"}} {
 		t.Setenv("SHEAF_ACME_EAB_KID", c[0])
 		t.Setenv("SHEAF_ACME_EAB_HMAC", c[1])
-		_, err := front.Open(front.Config{Kind: front.ACME, Address: one, Dir: t.TempDir(), Authority: authority(t), Now: time.Now})
+		_, err := openPort(front.Config{Kind: front.ACME, Address: one, Dir: t.TempDir(), Authority: authority(t), Now: time.Now})
 		if err == nil || !strings.Contains(err.Error(), "SHEAF_ACME_EAB_KID") || strings.Contains(err.Error(), bindingKey) {
 			t.Errorf("%q: %v", c, err)
 		}

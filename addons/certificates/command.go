@@ -1,4 +1,4 @@
-package operator
+package certificates
 
 import (
 	"cmp"
@@ -8,14 +8,14 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
-type certificateCommand struct {
+// Command is sheaf operator certificate.
+type Command struct {
 	Cert   string `arg:"" optional:"" help:"PEM file with the certificate and its chain, such as fullchain.pem." type:"path"`
 	Key    string `arg:"" optional:"" help:"PEM file with the private key, unless the certificate file includes the key." type:"path"`
 	Remove bool   `help:"Go back to the cluster's own certificate."`
@@ -31,7 +31,8 @@ type certificateView struct {
 	Expires time.Time `json:"expires,omitzero"`
 }
 
-func (c *certificateCommand) Run(a *app) error {
+// Run makes any change that was asked for, and shows what the coordinator serves.
+func (c *Command) Run(a *terminal.Terminal) error {
 	if c.Remove && c.Cert != "" {
 		return terminal.Usagef("give either a certificate or --remove")
 	}
@@ -43,16 +44,16 @@ func (c *certificateCommand) Run(a *app) error {
 	want := func([]*x509.Certificate) bool { return true }
 	switch {
 	case c.Remove:
-		want, err = isOwn, front.Uninstall(c.Data)
+		want, err = isOwn, Uninstall(c.Data)
 	case c.Cert != "":
 		var leaf *x509.Certificate
-		leaf, err = front.Install(c.Data, c.Cert, cmp.Or(c.Key, c.Cert), own.Hostname(), time.Now())
+		leaf, err = Install(c.Data, c.Cert, cmp.Or(c.Key, c.Cert), own.Hostname(), time.Now())
 		want = func(chain []*x509.Certificate) bool { return chain[0].Equal(leaf) }
 	}
 	if err != nil {
 		return err
 	}
-	chain, err := front.Served(a.Context, own, want)
+	chain, err := served(a.Context, own, want)
 	switch {
 	case err != nil && !c.Remove && c.Cert == "":
 		return terminal.WithExit(fmt.Errorf("the coordinator is not responding at its address, %s (%w); check that it is running, and that this machine can reach its own public hostname", own, err), terminal.ExitUnavailable)
@@ -78,7 +79,7 @@ func (c *certificateCommand) Run(a *app) error {
 }
 
 // ownAddress returns the coordinator's address with the cluster's fingerprint.
-func (c *certificateCommand) ownAddress() (own protocol.Address, err error) {
+func (c *Command) ownAddress() (own protocol.Address, err error) {
 	id, err := members.ReadIdentity(c.Data)
 	for i := 0; i < 50 && errors.Is(err, fs.ErrNotExist) && fsutil.Exists(c.Data); i++ { // the service may have started just now
 		time.Sleep(100 * time.Millisecond)

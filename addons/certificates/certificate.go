@@ -1,4 +1,4 @@
-package front
+package certificates
 
 import (
 	"crypto/tls"
@@ -8,29 +8,22 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/task"
 )
 
-// certificate is an external certificate, ready to be served.
-type certificate struct {
-	*tls.Certificate
-	crossSigned *tls.Certificate // the same, with a second chain that ends in the cluster's authority, if the issuer is known
-	pin         task.Digest      // that new clients need; zero if the certificate is publicly trusted
-}
-
 // prepare makes an external certificate ready to be served.
-func (f *Front) prepare(c *tls.Certificate) *certificate {
-	out := &certificate{Certificate: c, crossSigned: c}
-	chain, err := verify(c, f.cfg.Address.Hostname(), f.cfg.Now())
-	if err != nil && f.acme == nil {
-		out.pin = protocol.Fingerprint(chain[len(chain)-1]) // the last certificate in the file changes least often
+func (s *Source) prepare(c *tls.Certificate) *front.Certificate {
+	out := &front.Certificate{Certificate: c, CrossSigned: c}
+	chain, err := verify(c, s.front.Address.Hostname(), s.front.Now())
+	if err != nil && s.acme == nil {
+		out.Pin = protocol.Fingerprint(chain[len(chain)-1]) // the last certificate in the file changes least often
 	}
 	issuer := chain[min(1, len(chain)-1)]
-	if more, err := f.cfg.Authority.CrossSign(c.Leaf, issuer); err == nil {
+	if more, err := s.front.Authority.CrossSign(c.Leaf, issuer); err == nil {
 		both := *c
 		both.Certificate = slices.Concat(c.Certificate, more)
-		out.crossSigned = &both
+		out.CrossSigned = &both
 	}
 	return out
 }

@@ -1,0 +1,3 @@
+package certificates
+
+func (s *Source) LastFailure() error { return s.lastFailure() }

@@ -1,3 +1,0 @@
-package front
-
-func (f *Front) LastFailure() error { return f.lastFailure() }
