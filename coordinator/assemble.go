@@ -88,13 +88,11 @@ type Assembly struct {
 	outside  *http.ServeMux // for clients, publishers and browsers
 	inside   *http.ServeMux // for coordinators
 	hooks    addon.Hooks
-	counts   counts
-	started  time.Time
 }
 
 // Assemble puts a node together. Its Run must follow.
 func Assemble(p Parts) (*Assembly, error) {
-	a := &Assembly{parts: p, started: time.Now()}
+	a := &Assembly{parts: p}
 	var options []blobs.Option
 	if p.Collect != nil {
 		options = append(options, blobs.WithClock(p.Collect.Clock, func() task.Millis { return a.Node.ServiceTime() }))
@@ -166,7 +164,7 @@ func (a *Assembly) openAPI() {
 	})
 	signed := requests.New(requests.Config{
 		Cluster: id.Cluster, Node: a.Node, Dispatch: a.dispatch, Members: a.members, Public: public, Archive: released, Forward: forwarder, LogKey: log.Key,
-		Patience: patience, Inspect: p.Inspect, Refusal: a.refusal, Answered: a.counts.answered, Logger: logger,
+		Patience: patience, Inspect: p.Inspect, Refusal: a.refusal, Logger: logger,
 	})
 	up, uploaded := p.Uploads, a.blobs.Uploads()
 	up.Cluster, up.Node, up.Public.Store, up.Outputs.Store = id.Cluster, a.Node, public, uploaded
@@ -187,12 +185,20 @@ func (a *Assembly) openAPI() {
 		a.hooks = p.Addons.Attach(addon.Core{
 			Cluster: id.Cluster, URL: id.URL, Dir: p.Dir, Node: a.Node, Members: a.members, Log: log, Public: public, Outputs: uploaded, Views: reader,
 			Forward: forwarder, Requests: signed, Uploads: receiver, API: a.api, OpenAPI: httpapi.OpenAPI, Refusal: a.refusal, Logger: logger,
-			ServerPin: p.Front.ServerPin, Signer: a.api.Signer, OperatorOnly: a.api.OperatorOnly, SeesDetails: a.seesDetails, HoldBlobs: a.reclaim.Hold,
+			ServerPin: p.Front.ServerPin, Signer: a.api.Signer, OperatorOnly: a.api.OperatorOnly, HoldBlobs: a.reclaim.Hold,
+			Probes: addon.Probes{
+				Identity: id, Program: p.Program, Node: a.Node, Public: p.Public, Outputs: p.Outputs, HasBucket: p.Bucket != nil,
+				Backlog: a.blobs.Backlog, Collected: a.collected, Front: p.Front, Link: p.Link, Connections: p.Connections,
+			},
 		})
 	}
 	signed.Checks = a.hooks.Checks
 	a.dispatch.HeedPower(a.hooks.Grids)
 	a.route()
+	if monitor := a.hooks.Monitor; monitor != nil {
+		signed.Answered = monitor.Answered
+		a.outside.Handle("GET /metrics", monitor)
+	}
 }
 
 // route sets up the routing of both ports.
@@ -203,7 +209,6 @@ func (a *Assembly) route() {
 	a.api.Mount(answer.Routes{"POST " + protocol.PathReclaim + "{request}": a.serveReclaim})
 	api := cmp.Or[http.Handler](a.hooks.Gateway, a.api)
 	a.outside, a.inside = http.NewServeMux(), http.NewServeMux()
-	a.outside.HandleFunc("GET "+pathMetrics, a.serveMetrics)
 	a.outside.HandleFunc("GET /healthz", a.serveLiveness)
 	a.outside.Handle("/", api)
 	rest := http.NewServeMux()
@@ -216,7 +221,9 @@ func (a *Assembly) route() {
 // refusal converts an error to the refusal that a client receives. It counts all refusals, and logs internal errors.
 func (a *Assembly) refusal(err error) *protocol.Error {
 	e := protocol.AsError(err)
-	a.counts.refused(e.Code)
+	if a.hooks.Monitor != nil {
+		a.hooks.Monitor.Refused(e.Code)
+	}
 	if e.Code == protocol.CodeInternal {
 		a.parts.Logger.Error("a request failed", "error", err)
 	}

@@ -37,7 +37,7 @@ image() {
   .ci/kubernetes/validate.sh "$chart"
 }
 
-check long chart --alone "$deployed $(script_files peers)" ':(glob)coordinator/*.go' coordinator/{members,consensus,front} addons/certificates
+check long chart --alone "$deployed $(script_files peers)" ':(glob)coordinator/*.go' coordinator/{members,consensus,front} addons/{certificates,monitoring}
 chart() {
   step "the image is reproducible"
   set_up

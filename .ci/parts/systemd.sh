@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The Debian package's units under real systemd.
 
-check long units --alone "$AGENT" ':(glob)deploy/*' deploy/debian ':(glob)coordinator/*.go' coordinator/{front,inventory} addons/{backup,boinc,certificates} cmd/sheaf/internal/operator
+check long units --alone "$AGENT" ':(glob)deploy/*' deploy/debian ':(glob)coordinator/*.go' coordinator/{front,inventory} addons/{backup,boinc,certificates,monitoring} cmd/sheaf/internal/operator
 units() {
   step "three packaged nodes go public and back, with volunteers, a backup and a BOINC client"
   need systemd-container mmdebstrap iproute2 procps openssl

@@ -26,6 +26,8 @@ type Config struct {
 	Lending   func(reader task.Key) protocol.LendingView // returns the figures for /partners
 	Waits     func() protocol.WaitsView
 	BOINC     interface{ Enabled() bool } // may be set after New, but before the first request
+
+	SeesDetails func(*http.Request) bool // reports whether a visitor may see the operator's details about the nodes
 }
 
 // Site is the website of one coordinator.

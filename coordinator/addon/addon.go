@@ -64,12 +64,12 @@ type Core struct {
 	OpenAPI  []byte       // the document that describes those routes
 	Refusal  answer.Refuser
 	Logger   *slog.Logger
+	Probes   Probes
 
 	ServerPin    func() task.Digest                       // returns the fingerprint of this node's TLS key, or zero if clients need none
 	Signer       func(*http.Request) task.Key             // returns the key that signed a GET request, or zero
 	OperatorOnly func(*http.Request, protocol.Role) error // refuses a request unless an operator with that role signed it
 	HoldBlobs    func(*http.Request)                      // keeps an operator from reclaiming space during a request, and shortly after
-	SeesDetails  func(*http.Request) bool                 // reports whether a visitor may see the operator's details about the nodes
 }
 
 // Hooks are what add-ons contribute to a node. Every field is optional.
@@ -78,6 +78,7 @@ type Hooks struct {
 	Gateway http.Handler                    // receives the API's requests, including forwarded ones, and passes those that it does not serve to Core.API
 	Wrap    func(http.Handler) http.Handler // wraps the handler of the clients' port, ahead of all routing
 	Checks  requests.Checks
+	Monitor Monitor
 	Grids   func() []dispatch.Grid // returns each region's carbon intensity; it runs inside a view of the state
 	Run     []pace.Loop            // run for as long as the node does; an error stops the node
 	Lead    []pace.Loop            // run while the node is the leader

@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/sheafgrid/sheaf/coordinator/internal/metrics"
+	"github.com/sheafgrid/sheaf/coordinator/metrics"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )

@@ -63,7 +63,7 @@ type Config struct {
 	Patience time.Duration // how long exchanges may wait before new ones are rejected
 	Inspect  Inspect       // nil means InspectHere
 	Refusal  answer.Refuser
-	Answered func(since time.Time, r *protocol.ExchangeReply) // called for every exchange; r is nil if it was rejected
+	Answered func(since time.Time, r *protocol.ExchangeReply) // if set, called for every exchange; r is nil if it was rejected
 	Logger   *slog.Logger
 }
 
@@ -174,7 +174,9 @@ func (s *Server) carryOut(r *http.Request, e *protocol.Envelope) (reply *protoco
 		if err == nil {
 			reply.Exchange = x
 		}
-		s.Answered(began, reply.Exchange)
+		if s.Answered != nil {
+			s.Answered(began, reply.Exchange)
+		}
 	} else {
 		reply.Done, err = s.execute(r.Context(), e)
 	}

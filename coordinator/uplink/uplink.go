@@ -26,7 +26,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/internal/metrics"
+	"github.com/sheafgrid/sheaf/coordinator/metrics"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )

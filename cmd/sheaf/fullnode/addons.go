@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/commons/grids"
 	"github.com/sheafgrid/sheaf/addons/commons/loans"
 	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/monitoring/exporter"
 	"github.com/sheafgrid/sheaf/addons/site"
 	"github.com/sheafgrid/sheaf/addons/site/content"
 	"github.com/sheafgrid/sheaf/addons/site/download"
@@ -24,7 +25,7 @@ import (
 )
 
 // Addons is an addon.Set with the website, the BOINC gateway, lending, forecasts, carbon data, container images,
-// backups and public certificates. The zero value is ready to use.
+// backups, metrics and public certificates. The zero value is ready to use.
 type Addons struct {
 	Downloads   *download.Offer // the files that /give offers, if any; the caller closes them
 	BOINC       *gateway.Config // if nil, BOINC clients are served only once the cluster has an application
@@ -50,7 +51,8 @@ func (Addons) Certificates(f *front.Front) (front.Source, error) { return certif
 func (a Addons) Attach(core addon.Core) addon.Hooks {
 	lending := &loans.Server{Core: core}
 	forecaster := &forecasts.Server{Core: core}
-	website := site.New(site.Config{Core: core, Downloads: a.Downloads, Lending: lending.Lending, Waits: forecaster.Waits})
+	monitor := exporter.New(core)
+	website := site.New(site.Config{Core: core, Downloads: a.Downloads, Lending: lending.Lending, Waits: forecaster.Waits, SeesDetails: monitor.SeesDetails})
 
 	cfg := *cmp.Or(a.BOINC, &gateway.Config{OnDemand: true})
 	cfg.Core, cfg.SendPage = core, website.SendPage
@@ -61,6 +63,7 @@ func (a Addons) Attach(core addon.Core) addon.Hooks {
 	hooks := addon.Hooks{
 		Routes:  []answer.Routes{website.Routes(), lending.Routes(), forecaster.Routes(), boinc.APIRoutes(), backupapi.Routes(core)},
 		Gateway: boinc,
+		Monitor: monitor,
 		Wrap:    gateway.AcceptDoubleSlashes,
 		Checks:  requests.Checks{Content: content.Checker{}, Image: decodeImage, BOINC: boinc.CheckApplication},
 		Run:     []pace.Loop{website.Run},

@@ -15,6 +15,8 @@ import (
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
 	"github.com/sheafgrid/sheaf/addons/commons/grids"
 	"github.com/sheafgrid/sheaf/addons/commons/loans"
+	"github.com/sheafgrid/sheaf/addons/monitoring"
+	"github.com/sheafgrid/sheaf/addons/monitoring/exporter"
 	"github.com/sheafgrid/sheaf/addons/s3"
 	"github.com/sheafgrid/sheaf/addons/site"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
@@ -128,7 +130,7 @@ func (c *CoordinatorCommand) run(a *app) error {
 			return err
 		}
 	}
-	debug, err := newDebugServer(c.DebugAddr)
+	profiler, err := monitoring.NewProfiler(c.DebugAddr)
 	if err != nil {
 		return err
 	}
@@ -136,11 +138,11 @@ func (c *CoordinatorCommand) run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if err := node.WriteScrapeFiles(); err != nil && !fsutil.IsNoSpace(err) { // the last start's files will do
+	if err := exporter.WriteScrapeFiles(c.Data); err != nil && !fsutil.IsNoSpace(err) { // the last start's files will do
 		return err
 	}
 	c.announce(a, node.Info())
-	return debug.serveDuring(a.Context, node.Run)
+	return profiler.ServeDuring(a.Context, node.Run)
 }
 
 // announce prints the node's identity, and the commands that the user may want to run next.

@@ -8,6 +8,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/certificates"
 	"github.com/sheafgrid/sheaf/addons/commons"
 	"github.com/sheafgrid/sheaf/addons/mirror"
+	"github.com/sheafgrid/sheaf/addons/monitoring"
 	"github.com/sheafgrid/sheaf/addons/python"
 	"github.com/sheafgrid/sheaf/addons/site/profiles"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
@@ -39,7 +40,7 @@ type Command struct {
 	Bans        bansCommand              `cmd:"" help:"List active bans."`
 	Cancel      cancelCommand            `cmd:"" help:"Cancel any publisher's job."`
 	Forget      forgetCommand            `cmd:"" help:"Delete any publisher's job results, after a grace period."`
-	Usage       usageCommand             `cmd:"" help:"Show disk, compute and transfer usage by account and project."`
+	Usage       monitoring.UsageCommand  `cmd:"" help:"Show disk, compute and transfer usage by account and project."`
 	Policy      commons.PolicyCommand    `cmd:"" help:"Show or change how computing power is shared, and what it costs."`
 	Partners    commons.PartnersCommand  `cmd:"" help:"List, add and remove the clusters that this one lends its volunteers to."`
 	Successor   commons.SuccessorCommand `cmd:"" help:"Announce that this cluster is closing or moving, and where volunteers can go."`

@@ -1,123 +1,58 @@
-package coordinator
+package exporter
 
 import (
 	"context"
-	"crypto/hmac"
-	"errors"
 	"math"
-	"net"
-	"net/http"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
-	"github.com/sheafgrid/sheaf/coordinator/internal/metrics"
-	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/coordinator/metrics"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/platform/usage"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
-	"github.com/sheafgrid/sheaf/task"
 )
 
-// pathMetrics answers Prometheus.
-const pathMetrics = "/metrics"
-
-// serveMetrics answers with all measurements. Some tell of results before their release (T3), so callers must be on
-// this machine or show the metrics token.
-func (a *Assembly) serveMetrics(w http.ResponseWriter, r *http.Request) {
-	if !onThisMachine(r) && !a.showsToken(r) {
-		w.Header().Set("WWW-Authenticate", `Bearer realm="metrics"`)
-		http.Error(w, "metrics are restricted to this cluster's operator; connect from the local machine, or send the token from the metrics-token file in the data directory", http.StatusUnauthorized)
-		return
-	}
-	var m metrics.Writer
-	a.writeMetrics(r.Context(), &m)
-	answer.Send(w, http.StatusOK, metrics.ContentType, "no-store", m.Bytes())
-}
-
-// onThisMachine reports whether a request began on this machine, and not behind a proxy.
-func onThisMachine(r *http.Request) bool {
-	for _, h := range []string{"Forwarded", "X-Forwarded-For", "X-Real-Ip", "Via"} {
-		if r.Header.Get(h) != "" {
-			return false
-		}
-	}
-	return members.Loopback(r.RemoteAddr)
-}
-
-// showsToken reports whether a request has the metrics token: as Prometheus sends it, or as a browser's password.
-func (a *Assembly) showsToken(r *http.Request) bool {
-	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if !ok {
-		_, token, ok = r.BasicAuth()
-	}
-	return ok && hmac.Equal([]byte(token), []byte(a.parts.Identity.MetricsToken()))
-}
-
-// seesDetails reports whether the reader of /health is the operator. Being on this machine is enough only where nobody
-// else is meant to reach the node: a proxy passes every page on, and need not say that it is one.
-func (a *Assembly) seesDetails(r *http.Request) bool {
-	own, err := protocol.ParseAddress(a.parts.Identity.URL)
-	return a.showsToken(r) || err == nil && members.Loopback(net.JoinHostPort(own.Hostname(), "0")) && onThisMachine(r)
-}
-
-// WriteScrapeFiles puts into the data folder what Prometheus needs on another machine: the token, and the certificate
-// of the authority behind the cluster's own certificates.
-func (a *Assembly) WriteScrapeFiles() error {
-	id := &a.parts.Identity
-	authority, err := id.AuthorityForClients()
-	if err != nil {
-		return err
-	}
-	return errors.Join(
-		fsutil.WriteFileAtomic(filepath.Join(a.parts.Dir, "metrics-token"), []byte(id.MetricsToken()+"\n"), 0o600),
-		fsutil.WriteFileAtomic(filepath.Join(a.parts.Dir, "authority.pem"), authority.PEM(), 0o644),
-	)
-}
-
 // writeMetrics writes all metrics. Names never change, and no label has a value that a stranger chooses.
-func (a *Assembly) writeMetrics(ctx context.Context, m *metrics.Writer) {
-	a.writeNode(m)
-	a.writeLog(m)
-	a.writeRequests(m)
-	if a.parts.Link != nil {
-		a.parts.Link.WriteMetrics(m)
+func (e *Exporter) writeMetrics(ctx context.Context, m *metrics.Writer) {
+	e.writeNode(m)
+	e.writeLog(m)
+	e.writeRequests(m)
+	if e.probes.Link != nil {
+		e.probes.Link.WriteMetrics(m)
 	}
-	a.Node.View(func(s *state.State) { writeState(m, s) })
-	a.writeStorage(ctx, m)
+	e.probes.Node.View(func(s *state.State) { writeState(m, s) })
+	e.writeStorage(ctx, m)
 	backlog := 0.0
-	for _, blobs := range a.blobs.Backlog() {
+	for _, blobs := range e.probes.Backlog() {
 		backlog += float64(blobs)
 	}
 	m.Gauge("sheaf_blob_backlog", "Copies of blobs that this node still has to send to other coordinators.", backlog)
 	writeProcess(m)
-	m.Gauge("process_start_time_seconds", "When this node started, in Unix time.", float64(a.started.Unix()))
+	m.Gauge("process_start_time_seconds", "When this node started, in Unix time.", float64(e.started.Unix()))
 }
 
 // writeNode writes how this node stands in its cluster.
-func (a *Assembly) writeNode(m *metrics.Writer) {
-	s := a.Node.Status()
-	own, _ := protocol.ParseAddress(a.parts.Identity.URL) // it was checked at the start
+func (e *Exporter) writeNode(m *metrics.Writer) {
+	s := e.probes.Node.Status()
+	own, _ := protocol.ParseAddress(e.probes.Identity.URL) // it was checked at the start
 	m.Gauge("sheaf_info", "Always 1, labelled with the node's name, cluster, program and address.", 1,
-		"node", string(s.Node), "cluster", a.parts.Identity.Cluster.String(), "version", a.parts.Program, "url", own.Base)
-	m.Gauge("sheaf_clock_offset_seconds", "How far this node's wall clock is ahead of the median of all coordinators' clocks.", a.members.ClockOffset().Seconds())
+		"node", string(s.Node), "cluster", e.probes.Identity.Cluster.String(), "version", e.probes.Program, "url", own.Base)
+	m.Gauge("sheaf_clock_offset_seconds", "How far this node's wall clock is ahead of the median of all coordinators' clocks.", e.core.Members.ClockOffset().Seconds())
 	backupAge := math.Inf(1)
-	if at, age := a.members.LastBackup(); !at.IsZero() {
+	if at, age := e.core.Members.LastBackup(); !at.IsZero() {
 		backupAge = age.Seconds()
 	}
 	m.Gauge("sheaf_backup_age_seconds", "Time since the last backup was written and verified; +Inf if no backup is known.", backupAge)
 	m.Flag("sheaf_leads", "Whether this node is the leader and is accepting requests.", s.Serving)
 	m.Flag("sheaf_leader_known", "Whether this node knows the current leader.", s.Leader != "")
-	m.Gauge("sheaf_time_behind_seconds", "How far cluster time is behind the clocks of a majority of nodes; negative if ahead. Leader only.", a.Node.Behind().Seconds())
-	m.Flag("sheaf_ready", "Whether /readyz reports the node as ready.", a.members.Ready() == nil)
-	health := a.members.Monitor.Health()
+	m.Gauge("sheaf_time_behind_seconds", "How far cluster time is behind the clocks of a majority of nodes; negative if ahead. Leader only.", e.probes.Node.Behind().Seconds())
+	m.Flag("sheaf_ready", "Whether /readyz reports the node as ready.", e.core.Members.Ready() == nil)
+	health := e.core.Members.Monitor.Health()
 	for _, ability := range []protocol.Ability{protocol.AbilityCommits, protocol.AbilityResults, protocol.AbilityReads} {
 		blocked, kind := 0.0, ""
 		if p := health.Blocking(ability); p != nil {
@@ -131,7 +66,7 @@ func (a *Assembly) writeNode(m *metrics.Writer) {
 			m.Gauge("sheaf_problem", "Always 1, for each problem that sheaf operator health reports.", 1, "kind", p.Kind, "member", string(p.Node))
 		}
 	}
-	certificate := a.parts.Front.Status()
+	certificate := e.probes.Front.Status()
 	until := math.Inf(1)
 	if !certificate.End.IsZero() {
 		until = float64(certificate.End.Unix())
@@ -142,14 +77,14 @@ func (a *Assembly) writeNode(m *metrics.Writer) {
 	m.Gauge("sheaf_log_last_index", "Index of the last entry in this node's log.", float64(s.Last))
 	m.Gauge("sheaf_log_commit_index", "Index of the last entry that this node knows to be committed.", float64(s.Commit))
 	m.Gauge("sheaf_log_applied_index", "Index of the last entry applied to this node's state.", float64(s.Applied))
-	if voters, err := a.Node.Voters(); err == nil {
+	if voters, err := e.probes.Node.Voters(); err == nil {
 		m.Gauge("sheaf_voters", "Number of voting coordinators.", float64(len(voters)))
 	}
 }
 
 // writeLog writes what the log and the snapshots cost.
-func (a *Assembly) writeLog(m *metrics.Writer) {
-	x := a.Node.Measures()
+func (e *Exporter) writeLog(m *metrics.Writer) {
+	x := e.probes.Node.Measures()
 	m.Counter("sheaf_terms_led_total", "Terms in which this node became the leader.", float64(x.Terms.Value()))
 	m.Counter("sheaf_commands_total", "Commands that this node submitted to the log as leader.", float64(x.Commands.Value()))
 	m.Counter("sheaf_entries_applied_total", "Entries of the log applied to the state.", float64(x.Entries.Value()))
@@ -163,12 +98,12 @@ func (a *Assembly) writeLog(m *metrics.Writer) {
 		m.Gauge("sheaf_snapshot_age_seconds", "Time since the last snapshot; absent until the first snapshot after startup.", time.Since(at).Seconds())
 		m.Gauge("sheaf_snapshot_bytes", "The size of the last snapshot.", float64(bytes))
 	}
-	m.Gauge("sheaf_log_unsnapshotted_bytes", "Bytes of entries applied since the last snapshot, which a restart must replay.", float64(a.Node.BytesSinceSnapshot()))
+	m.Gauge("sheaf_log_unsnapshotted_bytes", "Bytes of entries applied since the last snapshot, which a restart must replay.", float64(e.probes.Node.BytesSinceSnapshot()))
 }
 
 // writeRequests writes what was answered.
-func (a *Assembly) writeRequests(m *metrics.Writer) {
-	c := &a.counts
+func (e *Exporter) writeRequests(m *metrics.Writer) {
+	c := &e.counts
 	m.Durations("sheaf_exchange_seconds", "Duration of exchanges that this node handled as leader, including rejected ones.", &c.exchanges)
 	for k := protocol.AckAccepted; int(k) < len(c.acks); k++ {
 		m.Counter("sheaf_reports_total", "Reports from hosts, by outcome.", float64(c.acks[k].Value()), "ack", k.String())
@@ -182,10 +117,10 @@ func (a *Assembly) writeRequests(m *metrics.Writer) {
 	}
 	m.Counter("sheaf_refusals_total", "", float64(c.otherCodes.Value()), "reason", "unknown")
 	m.Counter("sheaf_shed_total", "Requests rejected because of overload.", float64(c.refusals[protocol.CodeOverloaded].Value()))
-	if a.parts.Connections == nil {
+	if e.probes.Connections == nil {
 		return
 	}
-	n := a.parts.Connections()
+	n := e.probes.Connections()
 	m.Gauge("sheaf_connections", "Open client connections.", float64(n.Open))
 	m.Counter("sheaf_connections_total", "Client connections accepted.", float64(n.Entered))
 	m.Counter("sheaf_connections_closed_total", "Client connections closed to make room for new ones, longest waiting first.", float64(n.Cut))
@@ -224,11 +159,11 @@ func writeState(m *metrics.Writer, s *state.State) {
 }
 
 // writeStorage writes what lies on the disk, and what room there is.
-func (a *Assembly) writeStorage(ctx context.Context, m *metrics.Writer) {
+func (e *Exporter) writeStorage(ctx context.Context, m *metrics.Writer) {
 	areas := []struct {
 		name  string
 		store storage.Blobs
-	}{{"inputs", a.parts.Public}, {"outputs", a.parts.Outputs}}
+	}{{"inputs", e.probes.Public}, {"outputs", e.probes.Outputs}}
 	for _, x := range areas {
 		if u, err := x.store.Usage(ctx); err == nil {
 			m.Gauge("sheaf_blob_bytes", "Space used by blobs, including outputs in segments.", float64(u.Bytes), "area", x.name)
@@ -239,24 +174,24 @@ func (a *Assembly) writeStorage(ctx context.Context, m *metrics.Writer) {
 			m.Gauge("sheaf_blobs", "Blobs on this node.", float64(u.Blobs), "area", x.name)
 		}
 	}
-	k, ok := a.collected()
+	k, ok := e.probes.Collected()
 	if ok {
 		m.Counter("sheaf_collect_rounds_total", "Number of scans for unused blobs, including failed scans, on this node's disk or (as leader) in the bucket.", float64(k.Rounds))
 		m.Flag("sheaf_collect_failed", "Whether the last search for unused blobs failed.", k.Failed != "")
 		m.Counter("sheaf_collect_deleted_blobs_total", "Unused blobs that were deleted.", float64(k.Gone.Blobs))
 		m.Counter("sheaf_collect_deleted_bytes_total", "Bytes of unused blobs deleted, before compression.", float64(k.Gone.Bytes))
 	}
-	if a.shared != nil {
+	if e.probes.HasBucket {
 		m.Counter("sheaf_collect_aside_blobs_total", "Unused blobs in the bucket that were put aside, to be deleted a day later.", float64(k.Aside.Blobs))
 		m.Counter("sheaf_collect_aside_bytes_total", "Bytes of unused blobs set aside for deletion.", float64(k.Aside.Bytes))
 		m.Counter("sheaf_collect_unfinished_total", "Unfinished uploads to the bucket that were removed.", float64(k.Broken))
 	}
-	if o, ok := a.parts.Outputs.(*disk.Outputs); ok {
+	if o, ok := e.probes.Outputs.(*disk.Outputs); ok {
 		u := o.SmallUsage()
 		m.Gauge("sheaf_segment_bytes", "Space used by small outputs in segments.", float64(u.Bytes))
 		m.Gauge("sheaf_segment_blobs", "Small outputs in segments.", float64(u.Blobs))
 	}
-	if free, total, err := fsutil.Space(a.parts.Dir); a.parts.Dir != "" && err == nil {
+	if free, total, err := fsutil.Space(e.core.Dir); e.core.Dir != "" && err == nil {
 		m.Gauge("sheaf_disk_free_bytes", "Free space on the data directory's disk.", float64(free))
 		m.Gauge("sheaf_disk_bytes", "Size of the data directory's disk.", float64(total))
 	}
@@ -281,48 +216,6 @@ func writeProcess(m *metrics.Writer) {
 	if machine, err := usage.Now(); err == nil {
 		m.Counter("sheaf_machine_steal_ticks_total", "CPU steal time (given to other guests by the hypervisor), in ticks of 10 ms.", float64(machine.Stolen))
 		m.Counter("sheaf_machine_ticks_total", "Total CPU time of the machine, including idle time, in ticks of 10 ms.", float64(machine.Total))
-	}
-}
-
-// reasons are why a host may get fewer tasks than it wants.
-var reasons = [...]task.Reason{
-	task.ReasonNoJobs, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonInFlight, task.ReasonHostFull, task.ReasonGaveBack,
-	task.ReasonMemory, task.ReasonNative, task.ReasonPlatform, task.ReasonClass, task.ReasonImage, task.ReasonStarting, task.ReasonOverloaded,
-}
-
-// counts is what this node has answered since its start. Counting takes only atomic additions.
-type counts struct {
-	exchanges  metrics.Durations // answered, refused ones included
-	acks       [protocol.AckRefused + 1]metrics.Counter
-	attempts   metrics.Counter // handed out
-	short      [len(reasons)]metrics.Counter
-	refusals   [protocol.CodeDamaged + 1]metrics.Counter
-	otherCodes metrics.Counter
-}
-
-// refused counts a refusal.
-func (c *counts) refused(code protocol.Code) {
-	if int(code) < len(c.refusals) {
-		c.refusals[code].Add(1)
-	} else {
-		c.otherCodes.Add(1)
-	}
-}
-
-// answered counts an exchange, and what it was answered with.
-func (c *counts) answered(since time.Time, r *protocol.ExchangeReply) {
-	c.exchanges.Since(since)
-	if r == nil {
-		return
-	}
-	for _, a := range r.Acks {
-		if int(a) < len(c.acks) {
-			c.acks[a].Add(1)
-		}
-	}
-	c.attempts.Add(uint64(len(r.Attempts)))
-	if k := slices.Index(reasons[:], r.Reason); k >= 0 {
-		c.short[k].Add(1)
 	}
 }
 

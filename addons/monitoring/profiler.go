@@ -1,4 +1,4 @@
-package operator
+package monitoring
 
 import (
 	"context"
@@ -13,15 +13,15 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 
-// debugServer serves Go's profiler to users of this machine.
-type debugServer struct {
+// Profiler serves Go's profiler to users of this machine.
+type Profiler struct {
 	listener net.Listener
 	server   *http.Server
 }
 
-// newDebugServer listens on a loopback address. It rejects other addresses, because profiles reveal memory and cost CPU
+// NewProfiler listens on a loopback address. It rejects other addresses, because profiles reveal memory and cost CPU
 // time. It returns nil if the address is empty.
-func newDebugServer(address string) (*debugServer, error) {
+func NewProfiler(address string) (*Profiler, error) {
 	if address == "" {
 		return nil, nil
 	}
@@ -42,22 +42,22 @@ func newDebugServer(address string) (*debugServer, error) {
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
-	return &debugServer{listener: l, server: &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}}, nil
+	return &Profiler{listener: l, server: &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}}, nil
 }
 
-// serveDuring serves profiles until run returns.
-func (d *debugServer) serveDuring(ctx context.Context, run func(context.Context) error) error {
-	if d == nil {
+// ServeDuring serves profiles until run returns.
+func (p *Profiler) ServeDuring(ctx context.Context, run func(context.Context) error) error {
+	if p == nil {
 		return run(ctx)
 	}
 	serve := func(context.Context) error {
-		if err := d.server.Serve(d.listener); !errors.Is(err, http.ErrServerClosed) {
+		if err := p.server.Serve(p.listener); !errors.Is(err, http.ErrServerClosed) {
 			return fmt.Errorf("profiler: %w", err)
 		}
 		return nil
 	}
 	return pace.Together(ctx, serve, func(ctx context.Context) error {
-		defer d.server.Close()
+		defer p.server.Close()
 		return run(ctx)
 	})
 }

@@ -1,4 +1,4 @@
-package operator
+package monitoring
 
 import (
 	"context"
@@ -15,22 +15,22 @@ import (
 func TestDebugAddressIsOfThisMachine(t *testing.T) {
 	for _, address := range []string{"0.0.0.0:0", ":0", "[::]:0", "192.0.2.1:0", "localhost", "host.example:6060", "127.0.0.1"} {
 		var wrong terminal.Failure
-		if d, err := newDebugServer(address); !errors.As(err, &wrong) || wrong.Code != terminal.ExitUsage {
+		if d, err := NewProfiler(address); !errors.As(err, &wrong) || wrong.Code != terminal.ExitUsage {
 			t.Errorf("%q: got %v, %v; want a usage error", address, d, err)
 		}
 	}
-	if d, err := newDebugServer(""); d != nil || err != nil {
+	if d, err := NewProfiler(""); d != nil || err != nil {
 		t.Errorf("no address: got %v, %v; want none", d, err)
 	}
 }
 
 func TestDebugServerAnswersBesideANode(t *testing.T) {
-	d, err := newDebugServer("127.0.0.1:0")
+	d, err := NewProfiler("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	ended := errors.New("the node ended")
-	err = d.serveDuring(t.Context(), func(context.Context) error {
+	err = d.ServeDuring(t.Context(), func(context.Context) error {
 		res, err := http.Get("http://" + d.listener.Addr().String() + "/debug/pprof/heap?gc=1&debug=1")
 		if err != nil {
 			return err

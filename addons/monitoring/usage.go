@@ -1,4 +1,4 @@
-package operator
+package monitoring
 
 import (
 	"cmp"
@@ -15,13 +15,15 @@ import (
 	"github.com/sheafgrid/sheaf/publisher/table"
 )
 
-type usageCommand struct {
+// UsageCommand is sheaf operator usage.
+type UsageCommand struct {
 	By  []string `help:"Group by month, account, project, or several of these, separated by commas." default:"month,account,project" enum:"month,account,project" placeholder:"WHAT"`
 	CSV bool     `name:"csv" help:"Print CSV, with sizes in bytes."`
 	operate.Flags
 }
 
-func (c *usageCommand) Run(a *app) error {
+// Run prints the report.
+func (c *UsageCommand) Run(a *terminal.Terminal) error {
 	if c.CSV && a.JSON {
 		return terminal.Usagef("give --csv or --json, not both")
 	}
@@ -49,10 +51,10 @@ func (c *usageCommand) Run(a *app) error {
 	return nil
 }
 
-func (c *usageCommand) by(what string) bool { return slices.Contains(c.By, what) }
+func (c *UsageCommand) by(what string) bool { return slices.Contains(c.By, what) }
 
 // group sums the usage by the columns in --by. Within a month, the lines with the most disk space come first.
-func (c *usageCommand) group(all []protocol.Usage) []protocol.Usage {
+func (c *UsageCommand) group(all []protocol.Usage) []protocol.Usage {
 	lines, index := []protocol.Usage{}, map[protocol.Usage]int{}
 	for _, u := range all {
 		var key protocol.Usage
@@ -77,7 +79,7 @@ func (c *usageCommand) group(all []protocol.Usage) []protocol.Usage {
 }
 
 // labels returns the cells of the columns that --by selects.
-func (c *usageCommand) labels(month string, account []string, project string) (cells []string) {
+func (c *UsageCommand) labels(month string, account []string, project string) (cells []string) {
 	if c.by("month") {
 		cells = append(cells, month)
 	}
@@ -90,7 +92,7 @@ func (c *usageCommand) labels(month string, account []string, project string) (c
 	return cells
 }
 
-func (c *usageCommand) show(a *app, lines []protocol.Usage) {
+func (c *UsageCommand) show(a *terminal.Terminal, lines []protocol.Usage) {
 	numbers := func(u protocol.Usage) []string {
 		return []string{quantity.Grouped(u.Jobs), quantity.BytesText(u.Disk), quantity.Grouped(u.Work), quantity.BytesText(u.Transfer)}
 	}
@@ -113,7 +115,7 @@ func (c *usageCommand) show(a *app, lines []protocol.Usage) {
 	}
 }
 
-func (c *usageCommand) writeCSV(w io.Writer, lines []protocol.Usage) error {
+func (c *UsageCommand) writeCSV(w io.Writer, lines []protocol.Usage) error {
 	var b strings.Builder
 	b.WriteString(table.CSVLine(append(c.labels("month", []string{"account", "account_name"}, "project"), "jobs", "disk_bytes", "work_credits", "transfer_bytes", "unmeasured_jobs")))
 	for _, u := range lines {

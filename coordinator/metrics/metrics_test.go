@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sheafgrid/sheaf/coordinator/internal/metrics"
+	"github.com/sheafgrid/sheaf/coordinator/metrics"
 )
 
 func TestText(t *testing.T) {
