@@ -261,8 +261,8 @@ func foreignFile(dir string) string {
 	return ""
 }
 
-// checkFolders refuses a node that lost a part of its folder: majorities would count blobs that it has no more.
-func checkFolders(dir string, id members.Identity) error {
+// CheckFolders refuses a node that lost a part of its folder: majorities would count blobs that it has no more.
+func CheckFolders(dir string, id members.Identity) error {
 	if !id.Begun {
 		return nil
 	}

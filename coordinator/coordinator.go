@@ -91,7 +91,7 @@ func (c *Coordinator) open(ctx context.Context) (err error) {
 		return err
 	}
 	c.openGate()
-	if err := checkFolders(c.cfg.Dir, id); err != nil {
+	if err := CheckFolders(c.cfg.Dir, id); err != nil {
 		return err
 	}
 	if err := c.openFront(&id, previous); err != nil {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
-	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -37,7 +36,7 @@ func (c *Command) Run(a *terminal.Terminal) error {
 	began := time.Now()
 	source := Source{s}
 	show, erase := a.StatusLine()
-	var lost inventory.Losses
+	var lost backupfile.Losses
 	m, err := backupfile.Take(a.Context, source, path, func(p backupfile.Progress) {
 		lost = p.Lost
 		show("%s, %s; %d of %d sheaves complete", terminal.Plural(p.Blobs, "blob"), quantity.BytesText(p.Bytes), p.Sealed, p.Sheaves)

@@ -38,7 +38,7 @@ type Progress struct {
 	Sealed  int   // sheaves of which everything is in the file
 	Sheaves int   // that there are
 
-	Lost inventory.Losses // left out so far; the last call has them all
+	Lost Losses // left out so far; the last call has them all
 }
 
 // snapshotTries is how often a newer snapshot is taken because a blob that an older one needed has gone meanwhile, or
@@ -107,7 +107,7 @@ func (w *writer) takeOnce(ctx context.Context, src Source, spool *os.File, progr
 		return m, 0, fmt.Errorf("the snapshot belongs to cluster %s, not %s", s.Cluster().ID, w.counts.Cluster)
 	}
 	earlier := w.lost
-	w.lost = inventory.Losses{}
+	w.lost = Losses{}
 	t := &taking{writer: w, src: src, told: progress}
 	for _, j := range s.Work.Resident(1) {
 		for _, id := range j.Stages {

@@ -41,7 +41,7 @@ type writer struct {
 	has    *remembered
 	sealed map[task.Digest]bool // sheaves of which everything is here
 	counts Manifest
-	lost   inventory.Losses // of the latest snapshot
+	lost   Losses // of the latest snapshot
 }
 
 // openWriter begins a backup, or goes on with one that was interrupted: what it holds as far as it is right.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
 	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -11,7 +12,7 @@ import (
 
 // filling is a backupfile.Visitor that puts the blobs of a backup into the stores of a node. Flush ends it.
 type filling struct {
-	inventory.Stores
+	backupfile.Stores
 	area  inventory.Area
 	small []storage.Small
 	bytes int

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
+	"github.com/sheafgrid/sheaf/addons/backup/fsck"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
-	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -79,7 +79,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	}
 	read := r.readBackup
 	if fsutil.IsDir(cfg.File) {
-		unlock, err := coordinator.LockStopped(cfg.File)
+		unlock, err := fsck.LockStopped(cfg.File)
 		if err != nil {
 			return Result{}, err
 		}
@@ -190,7 +190,7 @@ type restorer struct {
 	key      *ecdsa.PrivateKey
 	known    *peers.Authority // the one that clients know; nil: its key was not given
 	survivor *survivor        // nil if the source is a backup
-	missing  inventory.Losses
+	missing  backupfile.Losses
 }
 
 func (r *restorer) readBackup(ctx context.Context) (err error) {
@@ -337,7 +337,7 @@ func (r *restorer) writeBlobs(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	stores := inventory.Stores{Public: d.Public, Outputs: d.Outputs}
+	stores := backupfile.Stores{Public: d.Public, Outputs: d.Outputs}
 	if d.Bucket != nil {
 		stores.Public = d.Bucket.Public
 	}

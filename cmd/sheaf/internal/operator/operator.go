@@ -50,8 +50,8 @@ type Command struct {
 	BOINC       boinc.OperatorCommand    `cmd:"" help:"Serve BOINC clients, and sign the program that they run." name:"boinc"`
 	Certificate certificates.Command     `cmd:"" help:"Install, renew, show or remove a coordinator's public certificate."`
 	Backup      backup.Command           `cmd:"" help:"Back up a running cluster."`
-	Fsck        fsckCommand              `cmd:"" help:"Check a backup, or the data directory of a stopped node."`
-	Repair      repairCommand            `cmd:"" help:"Put back lost files, from good copies or by computing them again."`
+	Fsck        backup.FsckCommand       `cmd:"" help:"Check a backup, or the data directory of a stopped node."`
+	Repair      backup.RepairCommand     `cmd:"" help:"Put back lost files, from good copies or by computing them again."`
 	Restore     backup.RestoreCommand    `cmd:"" help:"Create the first node of a new cluster from a backup or a surviving node."`
 	Token       tokenCommand             `cmd:"" help:"Create a join token for one new coordinator."`
 	Keygen      keygenCommand            `cmd:"" help:"Create keys in advance, for Kubernetes and similar systems."`

@@ -27,8 +27,6 @@ type Repair struct {
 	Account *account.Account // of an admin
 	Scratch string           // an empty directory
 	Say     func(format string, args ...any)
-	// Unpack offers each blob in a backup. It fails if the file is no backup.
-	Unpack func(ctx context.Context, path string, offer func(task.Digest, io.Reader) error) error
 
 	lost    []protocol.Loss
 	copies  map[task.Digest]source

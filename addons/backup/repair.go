@@ -1,26 +1,28 @@
-package operator
+package backup
 
 import (
 	"os"
 
-	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
+	"github.com/sheafgrid/sheaf/addons/backup/repair"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
-	"github.com/sheafgrid/sheaf/coordinator/repair"
+	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 
-type repairCommand struct {
+// RepairCommand is sheaf operator repair.
+type RepairCommand struct {
 	Paths []string `arg:"" optional:"" help:"Where to look for good copies: fetched results, backups, or any other files and directories." type:"path" placeholder:"PATH"`
 	operate.Flags
 }
 
-func (c *repairCommand) Run(a *app, s *session) error {
+// Run repairs what it can, and lists what is still lost.
+func (c *RepairCommand) Run(a *terminal.Terminal, s *admin.Client) error {
 	scratch, err := os.MkdirTemp("", "sheaf-repair")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(scratch)
-	r := repair.Repair{Account: s.Account, Scratch: scratch, Say: a.Say, Unpack: backupfile.EachBlob}
+	r := repair.Repair{Account: s.Account, Scratch: scratch, Say: a.Say}
 	report, err := r.Run(a.Context, c.Paths)
 	if err != nil {
 		return err

@@ -1,4 +1,5 @@
-package coordinator
+// Package fsck checks the data directory of a stopped node. It never changes the directory.
+package fsck
 
 import (
 	"context"
@@ -8,10 +9,11 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
+	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/disk"
-	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -22,8 +24,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Checkup is what Fsck found in a node's data folder.
-type Checkup struct {
+// Report is what Check found in a node's data folder.
+type Report struct {
 	Node     task.NodeID    `json:"node"`
 	Cluster  task.ClusterID `json:"cluster"`
 	Snapshot uint64         `json:"snapshot_index"` // 0: there is none
@@ -44,20 +46,20 @@ type Checkup struct {
 // maxDamage is how many things that are wrong are told.
 const maxDamage = 1000
 
-// Fsck reads a node's data folder, which no process may have open, and checks everything: log and snapshots byte by
+// Check reads a node's data folder, which no process may have open, and checks everything: log and snapshots byte by
 // byte, the state that they make against every invariant, every blob against its digest. It writes nothing.
 // upTo is the entry up to which the log is replayed; 0 means all of it.
-func Fsck(ctx context.Context, folder string, upTo uint64) (c Checkup, err error) {
+func Check(ctx context.Context, folder string, upTo uint64) (c Report, err error) {
 	c.Damage = []string{}
 	unlock, err := LockStopped(folder)
 	if err != nil {
 		return c, err
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
-	f := &checkup{Checkup: &c, dir: folder}
+	f := &checkup{Report: &c, dir: folder}
 	id, err := members.ReadIdentity(folder)
 	f.note(err)
-	f.note(checkFolders(folder, id))
+	f.note(coordinator.CheckFolders(folder, id))
 	c.Node, c.Cluster = id.Node, id.Cluster
 	in, err := consensus.Inspect(filepath.Join(folder, "raft"), upTo)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -101,7 +103,7 @@ func LockStopped(folder string) (unlock func() error, err error) {
 
 // checkup gathers what is wrong.
 type checkup struct {
-	*Checkup
+	*Report
 	dir string
 }
 
@@ -147,7 +149,7 @@ func (f *checkup) blobs(ctx context.Context, in consensus.Inspection) error {
 	if err != nil {
 		return err
 	}
-	stores := inventory.Stores{Public: public, Outputs: &withLog{tiered.New(small, large), in.Carried}}
+	stores := backupfile.Stores{Public: public, Outputs: &withLog{tiered.New(small, large), in.Carried}}
 	missing, err := stores.Missing(ctx, in.State, f.note)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -83,7 +84,7 @@ func (r *Repair) search(ctx context.Context, root string) error {
 			r.Say("Skipped: %v", err)
 		case e.IsDir():
 			r.searchResults(ctx, path)
-		case e.Type().IsRegular() && r.Unpack(ctx, path, r.offer) != nil:
+		case e.Type().IsRegular() && backupfile.EachBlob(ctx, path, r.offer) != nil:
 			r.add(ctx, fileSource(path, 0))
 			r.addProgram(path)
 		}

@@ -1,4 +1,4 @@
-package inventory
+package backupfile
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -15,15 +16,15 @@ import (
 type Stores struct{ Public, Outputs storage.Blobs }
 
 // Of returns the store for an area.
-func (s *Stores) Of(a Area) storage.Blobs {
-	if a == Public {
+func (s *Stores) Of(a inventory.Area) storage.Blobs {
+	if a == inventory.Public {
 		return s.Public
 	}
 	return s.Outputs
 }
 
 // Losses are needed blobs that could not be found, by digest.
-type Losses map[task.Digest]Needed
+type Losses map[task.Digest]inventory.Needed
 
 // Lines describes each loss for people, sorted by job.
 func (l Losses) Lines() (lines []string) {
@@ -38,7 +39,7 @@ func (l Losses) Lines() (lines []string) {
 // damaged counts as missing. Other errors go to wrong, or end the search if wrong is nil.
 func (s *Stores) Missing(ctx context.Context, st *state.State, wrong func(error)) (Losses, error) {
 	missing := Losses{}
-	return missing, Walk(ctx, st, Visitor(func(ctx context.Context, n Needed, fn func(io.Reader) error) error {
+	return missing, inventory.Walk(ctx, st, inventory.Visitor(func(ctx context.Context, n inventory.Needed, fn func(io.Reader) error) error {
 		switch err := s.read(ctx, n, fn); {
 		case storage.IsMissingOrDamaged(err):
 			if !n.Spent {
@@ -53,7 +54,7 @@ func (s *Stores) Missing(ctx context.Context, st *state.State, wrong func(error)
 	}))
 }
 
-func (s *Stores) read(ctx context.Context, n Needed, fn func(io.Reader) error) error {
+func (s *Stores) read(ctx context.Context, n inventory.Needed, fn func(io.Reader) error) error {
 	if has, err := s.Of(n.Area).Has(ctx, n.Digest); !has {
 		return cmp.Or(err, storage.ErrNotFound)
 	}
