@@ -67,6 +67,7 @@ var addons = []struct{ name, imports string }{
 	{"boinc", "certificates site"},
 	{"desktop", "commons containers gpu site"},
 	{"batch", "containers desktop"},
+	{"manual", "desktop"},
 }
 
 // folder returns the key of below that a package belongs to.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/manual"
+	"github.com/sheafgrid/sheaf/addons/manual"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 

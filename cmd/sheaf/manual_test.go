@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/manual"
+	"github.com/sheafgrid/sheaf/addons/manual"
 )
 
 func TestReferenceIsCurrent(t *testing.T) {

@@ -1,5 +1,3 @@
-// Package manual generates the reference pages, the man pages and shell completion from the definitions of the
-// commands, so that they always agree with --help.
 package manual
 
 import (
