@@ -88,7 +88,7 @@ func addonOf(pkg string) string {
 }
 
 // pure packages do no I/O, read no clock and draw no random number.
-var pure = []string{"task", "protocol/rounds", "addons/desktop/settings", "task/charter", "validation", "internal/wasm", "internal/sandbox/native", "task/sheaves", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/health", "coordinator/pinned", "coordinator/voters", "client/plan", "publisher/params", "publisher/table", "addons/tables/plot", "lab/script", "lab/volunteers", "internal/carbon", "addons/commons/audit"}
+var pure = []string{"task", "protocol/rounds", "addons/desktop/settings", "addons/desktop/sharing/division", "task/charter", "validation", "internal/wasm", "internal/sandbox/native", "task/sheaves", "coordinator/state", "coordinator/state/pages", "coordinator/schedule", "coordinator/health", "coordinator/pinned", "coordinator/voters", "client/plan", "publisher/params", "publisher/table", "addons/tables/plot", "lab/script", "lab/volunteers", "internal/carbon", "addons/commons/audit"}
 
 // banned imports of pure packages, with the reason.
 var bannedInPure = map[string]string{

@@ -41,7 +41,7 @@ type Agent struct {
 	saved   *checkpoints
 	states  *states
 	trail   *trail
-	room    *room
+	room    *Room
 	unlock  func() error
 	began   atomic.Bool
 

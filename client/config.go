@@ -70,7 +70,8 @@ type Config struct {
 	Sense func() plan.Machine                                 // the machine, asked before each decision; nil: its processors
 	Feel  func(now time.Time, c *plan.Conditions) plan.Senses // what else it does, asked before each decision; nil: nothing is known
 	Slept func() time.Duration                                // how long it has slept, as far as Go's clock does not show it; nil: that shows all
-	Part  *Part                                               // of the machine's cores, where several agents share them; nil: all
+	Part  Part                                                // of the machine's cores, where several agents share them; nil: all
+	Room  *Room                                               // the same for all agents on a machine; nil if this is the only one
 
 	// Processors tells how the processors have spent their time. Tasks make room for other programs within half a
 	// second; nil: they only have the lowest priority.

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/sharing"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/lab/slow"
@@ -20,7 +21,7 @@ func several(t *testing.T, cores int, weights []int, tell func(all []*world)) {
 		dirs[i] = t.TempDir()
 	}
 	synctest.Test(t, func(t *testing.T) {
-		machine, shared, all := &fakeSandbox{}, &client.Cores{}, []*world{}
+		machine, shared, all := &fakeSandbox{}, &sharing.Cores{}, []*world{}
 		for i, weight := range weights {
 			w := &world{t: t, net: newNetwork(), c: newCoordinator(t), sandbox: machine, dir: dirs[i]}
 			w.net.serve("a:80", w.c)

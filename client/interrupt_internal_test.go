@@ -32,7 +32,7 @@ func TestInterruptible(t *testing.T) {
 		"stands still, without one": {1, plan.StageHeld, long, false},
 		"brings its result":         {1, plan.StageUploading, long, true},
 	} {
-		a := &Agent{saved: saved, room: &room{}}
+		a := &Agent{saved: saved, room: &Room{}}
 		g := &gauge{}
 		g.set(sandbox.Progress{CPU: c.took})
 		a.status.Tasks = []TaskStatus{{Subject: Subject{Attempt: 7}, Stage: plan.StageReady}, {Subject: Subject{Attempt: c.id}, Stage: c.stage, began: time.Now().Add(-2 * long), gauge: g}}

@@ -49,9 +49,9 @@ func TestTasksMakeRoom(t *testing.T) {
 					stolen := test.stolen * ticks * now.Sub(began).Seconds()
 					return usage.Machine{Total: uint64(all), Stolen: uint64(stolen), Low: uint64(all - stolen - needed)}, nil
 				}
-				agents, cores := [2]*Agent{}, &Cores{}
+				agents, room := [2]*Agent{}, &Room{}
 				for i := range agents {
-					agents[i] = &Agent{room: roomOf(&Config{Processors: read, Part: cores.Join(1, 0)}), rules: plan.Rules{When: plan.Conditions{Load: plan.AllLoad}}}
+					agents[i] = &Agent{room: roomOf(&Config{Processors: read, Room: room}), rules: plan.Rules{When: plan.Conditions{Load: plan.AllLoad}}}
 				}
 				ctx, stop := context.WithCancel(t.Context())
 				holds := make([]*sandbox.Hold, processors)
@@ -138,7 +138,7 @@ func TestShortTasksMakeNoWayForThemselves(t *testing.T) {
 		{usage.Machine{Total: 200, Low: 40, Own: 140}, 2},
 		{usage.Machine{Total: 200, Low: 40, Own: 90}, 0},
 	} {
-		r := room{at: time.Unix(1, 0), read: func() (usage.Machine, error) { return test.second, nil }}
+		r := Room{at: time.Unix(1, 0), read: func() (usage.Machine, error) { return test.second, nil }}
 		if r.look(time.Unix(2, 0), time.Second); r.fit != test.fit {
 			t.Errorf("%+v: %d tasks fit, want %d", test.second, r.fit, test.fit)
 		}

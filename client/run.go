@@ -110,8 +110,8 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 	}
 	part := r.cfg.Part
 	if part != nil { // others work on the machine's cores, too
-		machine.Shared = part.ask(now, plan.Allowed(now, rules, machine), min(rules.Cores, machine.Cores), r.runs())
-		machine.Moved = part.cores.transferred(r.cfg.Dir, r.traffic.Day, machine.Moved)
+		machine.Shared = part.Ask(now, plan.Allowed(now, rules, machine), min(rules.Cores, machine.Cores), r.runs())
+		machine.Moved = part.Transferred(r.cfg.Dir, r.traffic.Day, machine.Moved)
 	}
 	r.lendCard(now, rules, machine)
 	d := plan.Decide(now, rules, machine, queue)
@@ -130,7 +130,7 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 		}
 	}
 	if part != nil {
-		part.tell(time.Now(), r.runs(), d.Claim)
+		part.Tell(time.Now(), r.runs(), d.Demand)
 	}
 	if machine.Asleep {
 		r.allPaused()
@@ -190,7 +190,7 @@ func (r *run) wait(ctx context.Context) error {
 	}
 	var cores <-chan struct{} // where others share them
 	if r.cfg.Part != nil {
-		cores = r.cfg.Part.changed
+		cores = r.cfg.Part.Changed()
 	}
 	select {
 	case <-ctx.Done():

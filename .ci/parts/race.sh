@@ -20,7 +20,7 @@ detector() {
   export GORACE='atexit_sleep_ms=0 halt_on_error=1'
   GORACE+=" clear_shadow_mmap_threshold=$((32 << 20))" # mapping new shadow memory for every buffer is slower than clearing it
   step "race detector, in all packages that start goroutines"
-  quiet='/(task|task/charter|task/sheaves|validation|examples|examples/mnist/tests|deploy/python|publisher/(params|table)|internal/(wasm|carbon|sandbox/native)|lab/(coreonly|wasmtest|statebench|trust|fleet|virtual|script|volunteers)|coordinator/(state|schedule)|client/plan|addons/(commons/audit|desktop/settings|desktop/update|tables/plot)|internal/sandbox/wasi)$'
+  quiet='/(task|task/charter|task/sheaves|validation|examples|examples/mnist/tests|deploy/python|publisher/(params|table)|internal/(wasm|carbon|sandbox/native)|lab/(coreonly|wasmtest|statebench|trust|fleet|virtual|script|volunteers)|coordinator/(state|schedule)|client/plan|addons/(commons/audit|desktop/settings|desktop/sharing/division|desktop/update|tables/plot)|internal/sandbox/wasi)$'
   mapfile -t packages < <(go list ./... | grep -vE "$quiet")
   race "${packages[@]}"
   CGO_ENABLED=1 cached_tests -race -run TestFrozenState ./coordinator/state # its only test with two goroutines

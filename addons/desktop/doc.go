@@ -7,6 +7,7 @@
 //
 // It needs client.Agent, which it steers with plan.Rules and informs through the callbacks in client.Config, and the
 // sandbox. It reads a stopped client's state with client/journal, and a referee uses publisher/referee.
+// Package sharing divides the machine between the agents, through client.Part.
 //
 // # How it is tested
 //

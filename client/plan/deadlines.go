@@ -27,7 +27,7 @@ func (p *planner) foresee() {
 		cores = max(min(cores, int(p.machine.Memory/largest)), 1)
 	}
 	if due := p.machine.Shared.Due; due > 0 { // of these, what this cluster has in the long run
-		cores = min(max(due/core, 1), cores)
+		cores = min(max(due/WholeCore, 1), cores)
 	}
 	p.loads = make([]time.Duration, cores)
 	for i, a := range p.undecided {
@@ -229,7 +229,7 @@ type Declined struct {
 // declines reports whether to ask for no tasks. What took too long on part of a core may fit now that more is due.
 func (p *planner) declines() bool {
 	d := &p.queue.Declined
-	grown := d.Due > 0 && d.Due < core && (p.machine.Shared.Due == 0 || p.machine.Shared.Due > d.Due)
+	grown := d.Due > 0 && d.Due < WholeCore && (p.machine.Shared.Due == 0 || p.machine.Shared.Due > d.Due)
 	return p.now.Before(d.Until) && !grown
 }
 

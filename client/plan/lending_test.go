@@ -1,64 +1,14 @@
 package plan_test
 
 import (
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
 )
 
-func home(weight, wants int) plan.Claim { return plan.Claim{Weight: weight, Wants: wants} }
-
-// partner has a share of each of the first claims, in percent.
-func partner(wants int, shares ...int) plan.Claim {
-	c := plan.Claim{Partner: true, Wants: wants}
-	for i, share := range shares {
-		c.Loans = append(c.Loans, plan.Loan{Home: i, Percent: share})
-	}
-	return c
-}
-
-func TestPartnersDivideAHundredCores(t *testing.T) {
-	const many = 200
-	for name, c := range map[string]struct {
-		claims []plan.Claim
-		want   []int
-	}{
-		"home first":                    {[]plan.Claim{home(1, many), partner(many)}, []int{100, 0}},
-		"idle time is split equally":    {[]plan.Claim{home(1, 40), partner(many), partner(many)}, []int{40, 30, 30}},
-		"a share":                       {[]plan.Claim{home(1, many), partner(many, 20), partner(many)}, []int{80, 20, 0}},
-		"a share and idle time":         {[]plan.Claim{home(1, 0), partner(many, 20), partner(many)}, []int{0, 60, 40}},
-		"an unused share stays at home": {[]plan.Claim{home(1, many), home(1, many), partner(many, 20), partner(5, 60)}, []int{35, 50, 10, 5}},
-		"shares from two homes":         {[]plan.Claim{home(3, many), home(1, many), partner(many, 20, 40)}, []int{60, 15, 25}},
-		"the other home is idle":        {[]plan.Claim{home(1, many), home(3, 0), partner(many, 20)}, []int{80, 0, 20}},
-		"other homes come before idle":  {[]plan.Claim{home(1, 0), home(1, many), partner(many, 20), partner(many)}, []int{0, 90, 10, 0}},
-		"home is gone":                  {[]plan.Claim{partner(many)}, []int{100}},
-	} {
-		if got := plan.Divide(100, c.claims); !slices.Equal(got, c.want) {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
-		}
-	}
-}
-
-func TestIdleTimeBuildsNoDebt(t *testing.T) {
-	claims := []plan.Claim{home(1, 0), partner(2, 80), partner(2)}
-	claims[1].Runs = 1
-	plan.Pass(10*time.Hour, 1, claims)
-	if slices.ContainsFunc(claims, func(c plan.Claim) bool { return c.Owed != 0 }) {
-		t.Errorf("after idle time: %+v", claims)
-	}
-	if got := plan.Divide(1, claims); got[2] != 1 {
-		t.Errorf("got %v, want the other partner to have its turn", got)
-	}
-	claims[0].Wants = 1
-	if got := plan.Divide(1, claims); got[0] != 1 {
-		t.Errorf("got %v, want new work at home to start at once", got)
-	}
-}
-
 func TestPartnersTasks(t *testing.T) {
-	const core = 1_000_000
+	const core = plan.WholeCore
 	displaced := plan.Shared{Others: 2, Due: core, Displaced: true}
 	crowded := plan.Shared{Due: 2 * core, Agreed: true, Reserved: 4 << 30}
 	of := func(waited, ran time.Duration, list ...plan.Stage) []plan.Attempt {
@@ -107,7 +57,7 @@ func TestPartnersLeaveHomeItsMemoryAndDisk(t *testing.T) {
 	s := given(stages(plan.StageReady, plan.StageReady), nil)
 	s.rules.Cores, s.rules.Partners.On, s.rules.Disk, s.rules.Cache = 8, true, 64<<30, "http://cache.test"
 	s.queue.Attempts[0].Memory, s.queue.Attempts[1].Memory = 1<<30, 1<<30
-	s.machine.Memory, s.machine.Shared = 2<<30, plan.ShareOf([]plan.Claim{home(1, 2), partner(16)}, 0, 2, 8, 8)
+	s.machine.Memory, s.machine.Shared = 2<<30, plan.Shared{Others: 6, Due: 8 * plan.WholeCore, AllMemory: true}
 	if got := did(plan.Decide(noon, s.rules, s.machine, s.queue)); got != "start 1, start 2" {
 		t.Errorf("got %q, want both tasks to start", got)
 	}

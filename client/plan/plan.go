@@ -41,7 +41,7 @@ func Decide(now time.Time, rules Rules, machine Machine, queue Queue) Decision {
 	p.soon = p.cores
 	if s := machine.Shared; s.Due > 0 { // other clusters keep the cores that they use; tasks are prepared for those due to this one
 		p.cores = max(p.cores-s.Others, 0)
-		p.soon = max(p.cores, min(p.soon, (s.Due+core-1)/core))
+		p.soon = max(p.cores, min(p.soon, (s.Due+WholeCore-1)/WholeCore))
 	}
 	p.wake(until)
 	p.barred, p.cut = rules.When.barred(&machine)
@@ -64,7 +64,7 @@ func Decide(now time.Time, rules Rules, machine Machine, queue Queue) Decision {
 	p.contact()
 	p.out.Barred = p.barred.Code != ""
 	p.out.Free = !p.paused()
-	p.out.Claim = p.claim()
+	p.out.Demand = p.demand()
 	p.out.Attempts = p.why
 	p.out.Reason = p.overall()
 	p.out.Done = p.nothingLeft() && !queue.Contact.Busy // else the answer could bring further attempts

@@ -127,7 +127,7 @@ type Decision struct {
 	Done     bool      // the owner wanted it to finish, and nothing is left to do
 	Free     bool      // tasks might run now, whether there are any or not
 	Barred   bool      // nothing may be transferred now, unless it is urgent
-	Claim    Claim     // on the machine's cores, where several clusters share them
+	Demand   Demand    // for the machine's cores, where several clusters share them
 
 	Displaced bool // this is a partner whose tasks could run, if other clusters did not need the machine
 

@@ -9,37 +9,20 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
+// WholeCore is one core in the unit of Shared.Due.
+const WholeCore = 1_000_000
+
 const (
-	core       = 1_000_000                  // one core, in the unit of what is due
-	mostMadeUp = 24 * time.Hour             // bounds Owed, either way
-	mostOwed   = 24 * time.Hour             // for how long a project may have the whole machine after it had no work for a while
-	farthest   = 100 * 365 * 24 * time.Hour // bounds sums of times; It is more than any machine computes
-	maxTakes   = 30 * 24 * time.Hour        // the longest that a task is taken to need
+	mostOwed = 24 * time.Hour             // for how long a project may have the whole machine after it had no work for a while
+	farthest = 100 * 365 * 24 * time.Hour // bounds sums of times; It is more than any machine computes
+	maxTakes = 30 * 24 * time.Hour        // the longest that a task is taken to need
 )
 
-// Clusters share a machine's cores by weight: whole cores permanently, the rest in turns. One that cannot use its part
-// lends it, and gets it back as soon as it can.
-
-// Claim is what one cluster wants of the machine's cores.
-type Claim struct {
-	Weight int           // against the others
-	Wants  int           // tasks that could run now, running ones included
-	Runs   int           // cores that its tasks use
-	Urgent bool          // one of its tasks has waited for half of the time in which it must be done
-	Owed   time.Duration // computing time that it got less than its due; below 0: more
-	Memory uint64        // bytes that its started tasks may use
-
-	Partner  bool // it has no weight, and gets only its loans and idle time
-	Loans    []Loan
-	IdleOwed time.Duration // like Owed, but only for taking turns with other partners at idle time
-	Workless time.Duration // how long it has been without work since it last ran a task
-}
-
-func (c *Claim) wants() int {
-	if c.Weight <= 0 && !c.Partner {
-		return 0
-	}
-	return c.Wants
+// Demand is what a cluster could use of a machine that it shares with other clusters.
+type Demand struct {
+	Wants  int    // tasks that could run now, including those that are running
+	Urgent bool   // one of its tasks has waited for half of the time in which it must be done
+	Memory uint64 // bytes that its started tasks may use
 }
 
 // Shared is how a cluster shares the machine's cores now. The zero value has them alone.
@@ -55,95 +38,6 @@ type Shared struct {
 	Displaced bool   // nothing is due to it, whatever Due says
 }
 
-// aTurn is how much more another cluster must be owed before a task is paused for it. Where a task ends anyway, the
-// next one is of the cluster that is owed most.
-const aTurn = time.Hour
-
-// Due is what each cluster gets in the long run, in millionths of a core, but none more than it wants.
-func Due(cores int, claims []Claim) []int { return allot(cores, claims).due }
-
-// Divide says how many cores each cluster may have now: together as many as there are, if they can use them.
-func Divide(cores int, claims []Claim) []int {
-	a, may := allot(cores, claims), make([]int, len(claims))
-	for i := range claims {
-		may[i] = a.due[i] / core
-		cores -= may[i]
-	}
-	for i := range claims {
-		if cores > 0 && may[i] == 0 && claims[i].returns() && a.lent {
-			may[i]++
-			cores--
-		}
-	}
-	for ; cores > 0; cores-- {
-		next := -1
-		for i := range claims {
-			if may[i] < claims[i].wants() && (next < 0 || a.before(claims, may, i, next)) {
-				next = i
-			}
-		}
-		if next < 0 {
-			break // nobody wants more
-		}
-		may[next]++
-	}
-	return may
-}
-
-func (a *allotment) before(claims []Claim, may []int, i, k int) bool {
-	if x, y := may[i]*core < a.due[i], may[k]*core < a.due[k]; x != y {
-		return x // a part of that core is its due
-	}
-	if x, y := a.priority(&claims[i], may[i]), a.priority(&claims[k], may[k]); x != y {
-		return x > y
-	}
-	return a.due[i]-may[i]*core > a.due[k]-may[k]*core
-}
-
-func (a *allotment) priority(c *Claim, has int) time.Duration {
-	owed, turn := c.Owed, aTurn
-	if a.idle {
-		owed = c.IdleOwed
-	} else if a.lent {
-		turn = lentTurn
-	}
-	if c.Runs > has {
-		owed += turn // a task would have to be paused
-	}
-	if c.Urgent {
-		owed += 2 * turn // it may interrupt another cluster's task, but not again and again
-	}
-	return owed
-}
-
-// Pass updates what the clusters are owed after they had the cores that they run on for some time.
-// Debts arise only while clusters compete. Idle time that partners use wears old debts down, and never creates new ones.
-func Pass(d time.Duration, cores int, claims []Claim) {
-	a, competitors := allot(cores, claims), 0
-	for _, due := range a.due {
-		competitors += min(due, 1)
-	}
-	within := func(owed, limit time.Duration) time.Duration { return min(max(owed, -limit), limit) }
-	for i, due := range a.due {
-		c := &claims[i]
-		if c.Runs > 0 {
-			c.Workless = 0
-		} else if c.Wants == 0 {
-			c.Workless = min(c.Workless+d, returnsAfter)
-		}
-		if a.idle && a.lent {
-			c.Owed -= within(c.Owed, d)
-		}
-		switch missed := part(d, time.Duration(due), core) - d*time.Duration(c.Runs); {
-		case competitors < 2 || due == 0:
-		case !a.idle:
-			c.Owed = within(c.Owed+missed, mostMadeUp)
-		case c.Partner:
-			c.IdleOwed = within(c.IdleOwed+missed, mostMadeUp)
-		}
-	}
-}
-
 // Allowed is how many tasks the owner's rules allow on the machine now, for all clusters together.
 func Allowed(now time.Time, r Rules, m Machine) int {
 	r.AllowAll = true
@@ -152,10 +46,10 @@ func Allowed(now time.Time, r Rules, m Machine) int {
 }
 
 func (s Shared) lasts(left time.Duration) time.Duration {
-	if s.Due == 0 || s.Due >= core {
+	if s.Due == 0 || s.Due >= WholeCore {
 		return left
 	}
-	return part(left, core, time.Duration(s.Due))
+	return part(left, WholeCore, time.Duration(s.Due))
 }
 
 // whyIdle says why nothing runs, where this cluster has no core.
@@ -166,8 +60,8 @@ func (p *planner) whyIdle() Reason {
 	return because(CodeElsewhere, "The machine is computing for another cluster. Tasks resume when it is this cluster's turn.")
 }
 
-func (p *planner) claim() Claim {
-	c, memory := Claim{Memory: p.taken}, p.taken
+func (p *planner) demand() Demand {
+	c, memory := Demand{Memory: p.taken}, p.taken
 	for i := range p.queue.Attempts {
 		a := &p.queue.Attempts[i]
 		if a.Stage == StageRunning {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/addons/desktop/sharing"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/task"
@@ -30,7 +31,7 @@ type cluster struct {
 
 	watch *listWatch    // of the latest agent; nil for a partner
 	agent *client.Agent // the latest; nil: none could be opened yet
-	part  *client.Part  // of the cores, while the agent runs
+	part  *sharing.Part // of the cores, while the agent runs
 	owed  time.Duration // when it ended
 	over  bool          // it ended, and nothing is left to do
 	wrong error         // why it ended otherwise
@@ -137,13 +138,14 @@ func (c *Client) open(k *cluster) error {
 	cfg.FoundIn = c.memberships.of(k.id).FoundIn
 	k.watch = &listWatch{changed: make(chan struct{}, 1)}
 	cfg.Observe, cfg.PartnersChanged = c.observer(k.name), k.watch.announce
-	cfg.Part = c.cores.Join(c.rules.WeightOf(k.id), k.owed)
+	part := c.cores.Join(c.rules.WeightOf(k.id), k.owed)
+	cfg.Part, cfg.Room = part, &c.room
 	agent, err := client.Open(cfg)
 	if err != nil {
-		cfg.Part.Leave()
+		part.Leave()
 		return err
 	}
-	k.agent, k.part, k.over, k.wrong = agent, cfg.Part, false, nil
+	k.agent, k.part, k.over, k.wrong = agent, part, false, nil
 	return nil
 }
 

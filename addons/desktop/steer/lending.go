@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/partners"
+	"github.com/sheafgrid/sheaf/addons/desktop/sharing"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -133,7 +134,7 @@ func (c *Client) instruct(p *partner) (revision uint64) {
 	if !p.runs() {
 		return revision
 	}
-	shares := map[*client.Part]int{}
+	shares := map[*sharing.Part]int{}
 	for _, k := range c.all {
 		id := cmp.Or(k.id, c.lending.homes.First)
 		if i := slices.IndexFunc(p.terms.Lenders, func(l control.Lender) bool { return l.ID == id }); i >= 0 && k.runs() {

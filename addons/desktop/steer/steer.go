@@ -21,6 +21,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/diary"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
 	"github.com/sheafgrid/sheaf/addons/desktop/settings"
+	"github.com/sheafgrid/sheaf/addons/desktop/sharing"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -59,7 +60,8 @@ type Client struct {
 	rules   plan.Rules
 	all     []*cluster    // the first one first
 	changed chan struct{} // holds one token when Run must look at the rules
-	cores   client.Cores
+	cores   sharing.Cores
+	room    client.Room
 	lending lending
 	random  *rand.Rand
 	unlock  func() error // releases the data directory; set only during setup

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/desktop/directory"
 	"github.com/sheafgrid/sheaf/addons/desktop/partners"
+	"github.com/sheafgrid/sheaf/addons/desktop/sharing"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
@@ -132,7 +133,7 @@ type visit struct {
 	c     *Client
 	p     *partner
 	agent *client.Agent
-	part  *client.Part
+	part  *sharing.Part
 	terms partners.Agreement // with which the agent was opened
 
 	lender    string // the key of the referral that the agent has
@@ -201,7 +202,7 @@ func (v *visit) open() error {
 		return err
 	}
 	v.part = c.cores.JoinAsPartner(owed)
-	cfg.Part = v.part
+	cfg.Part, cfg.Room = v.part, &c.room
 	v.agent, err = client.Open(cfg)
 	if err != nil {
 		v.part.Leave()
