@@ -6,7 +6,7 @@ PROGRAM=go:cmd/sheaf
 
 NODE='go:coordinator go:cmd/sheaf/fullnode go:addons/s3 cmd/sheaf/internal/operator/coordinator.go'
 OPERATOR="$NODE go:cmd/sheaf/internal/operator"
-AGENT='go:addons/desktop/steer go:addons/containers go:addons/gpu go:addons/desktop/manage addons/batch addons/desktop/run*.go'
+AGENT='go:addons/desktop/steer go:addons/containers go:addons/gpu go:addons/desktop/manage go:addons/desktop/cgroup addons/batch addons/desktop/run*.go'
 DESKTOP='go:addons/desktop go:addons/batch'
 SANDBOX='test:internal/sandbox lab/wasmtest task/matmul'
 LIBRARY='go:publisher/cluster go:addons/porting go:addons/slurm go:addons/commons/quotes go:addons/boinc/boincimport go:cmd/sheaf/internal/projects'

@@ -7,7 +7,8 @@
 //
 // It needs client.Agent, which it steers with plan.Rules and informs through the callbacks in client.Config, and the
 // sandbox. It reads a stopped client's state with client/journal, and a referee uses publisher/referee.
-// Package sharing divides the machine between the agents, through client.Part.
+// Package sharing divides the machine between the agents, through client.Part, and package cgroup limits their tasks,
+// through sandbox.Group.
 //
 // # How it is tested
 //

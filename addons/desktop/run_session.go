@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/containers/container"
+	"github.com/sheafgrid/sheaf/addons/desktop/cgroup"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
@@ -18,7 +19,6 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
-	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -95,11 +95,11 @@ func (s *session) open(a *app) (cluster task.ClusterID, stopped bool, err error)
 // equip connects the client to the sandbox, the sensors and the screen. command starts a task's process.
 func (s *session) equip(ctx context.Context, command []string) error {
 	cfg := &s.owner.Config
-	group, err := child.OwnGroup()
+	group, err := cgroup.Own()
 	if err != nil {
 		cfg.Logger.Warn("cannot use the cgroup assigned to this client; it will monitor its tasks itself", "error", err)
 	}
-	go logProtection(ctx, cfg.Logger) // after OwnGroup, which needs the cgroup to be free of other processes
+	go logProtection(ctx, cfg.Logger) // after cgroup.Own, which needs the cgroup to be free of other processes
 	cfg.Code = sandbox.NewCodeCache(filepath.Join(s.Data, "code"), userdir.CodeCacheSize)
 	cfg.Sandbox, cfg.Card = sandbox.Runner{Command: command, Code: cfg.Code, Group: group, Native: container.Runtime{}, Card: s.card}, s.card
 	cfg.RunsNative = func() bool { return s.owner.Probes.Native() == nil }

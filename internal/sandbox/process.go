@@ -48,9 +48,12 @@ type process struct {
 
 // start starts a child that may use the given bytes of memory. ended kills the child, and releases its cgroup and GPU.
 func (r *run) start(ctx context.Context, memory uint64, wall *wall) (p *process, ended func(), err error) {
-	enter, leave, err := r.Group.Add(memory, child.ThreadLimit(r.Meter))
-	if err != nil {
-		return nil, nil, fmt.Errorf("sandbox: %w", err)
+	enter, leave := func(*exec.Cmd) {}, func() {}
+	if r.Group != nil {
+		enter, leave, err = r.Group.Add(memory, child.ThreadLimit(r.Meter))
+		if err != nil {
+			return nil, nil, fmt.Errorf("sandbox: %w", err)
+		}
 	}
 	var loan offload.Loan
 	var cardMemory *os.File

@@ -43,7 +43,7 @@ type Runner struct {
 	Native NativeRuntime
 
 	// Group, where it is not nil, has the kernel hold each child to its memory and its threads.
-	Group *child.Group
+	Group Group
 
 	// Code, where it is not nil, keeps machine code from one run to the next.
 	Code *CodeCache
@@ -55,6 +55,12 @@ type Runner struct {
 	// when that has succeeded.
 	Compiling func(*Request)
 	Compiled  func()
+}
+
+// Group has the kernel limit children, as a cgroup does on Linux.
+type Group interface {
+	// Add prepares the limits for one child. enter applies them to its command, and leave releases them after it has exited.
+	Add(memory uint64, threads int) (enter func(*exec.Cmd), leave func(), err error)
 }
 
 // Run runs one program in a child process and returns its outcome, or one of this package's errors. It calls

@@ -1,7 +1,7 @@
 // Package child holds what all sandbox processes share, whichever kind of program they run: their limits, the errors
 // that they report, and the operating system's means of controlling them.
 //
-// The parent configures a child with Prepare and a Group, calls Start, and then uses Pause, StatOf and Kill. A child
+// The parent configures a child with Prepare, calls Start, and then uses Pause, StatOf and Kill. A child
 // that runs a program inside its own process isolates itself with Confine. A child that supervises a native program
 // uses some of the same steps, through the containers add-on.
 package child

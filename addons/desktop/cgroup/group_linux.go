@@ -1,4 +1,4 @@
-package child
+package cgroup
 
 import (
 	"errors"
@@ -19,9 +19,9 @@ type Group struct {
 	cpu bool // the CPU controller is available
 }
 
-// OwnGroup returns the cgroup that systemd delegated to this process (Delegate=yes), or nil. It moves this process into
+// Own returns the cgroup that systemd delegated to this process (Delegate=yes), or nil. It moves this process into
 // a subgroup, because the kernel allows processes only in leaf groups.
-func OwnGroup() (*Group, error) {
+func Own() (*Group, error) {
 	text, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
 		return nil, nil
@@ -120,7 +120,7 @@ func (g *Group) subgroup(limits map[string]string) (enter func(*exec.Cmd), leave
 	leave = func() {
 		_ = control(dir, "cgroup.kill", "1") // the child's descendants, in any process group
 		_ = unix.Close(fd)
-		_ = os.Remove(dir) // if this fails, the next OwnGroup removes it
+		_ = os.Remove(dir) // if this fails, the next Own removes it
 	}
 	if err != nil {
 		leave()
