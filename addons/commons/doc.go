@@ -7,7 +7,7 @@
 // The policy, agreements and bills are replicated state, so the core stores and enforces them, by the rules in
 // task/charter. The commands change them through coordinator/admin, visit partners through publisher/account, and read
 // the public log with internal/integrity/publiclog. A quote first tries the job with the porting add-on. Packages
-// forecasts, loans and grids run inside a coordinator.
+// forecasts, loans, grids and terms run inside a coordinator.
 //
 // # How it is tested
 //

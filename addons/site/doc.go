@@ -8,7 +8,7 @@
 // # What it needs from the core
 //
 // A Site reads the state, the public log, the public blobs and the coordinators' health through addon.Core. The node
-// mounts its Routes, calls Run, and validates profiles, news and pictures with content.Checker. These are
+// mounts its Routes, calls Run, and validates profiles, news, pictures and names with content.Preparers. These are
 // part of the replicated state, so the core stores them.
 //
 // # How it is tested

@@ -33,7 +33,6 @@ func (s *Server) routes() answer.Routes {
 
 		protocol.PathLog + "checkpoint":     fresh(asText(func(*http.Request) ([]byte, error) { return s.Log.Checkpoint() })),
 		protocol.PathLog + "keys/{epoch}":   fresh(asText(s.keyEntry)),
-		protocol.PathSignedPartners:         fresh(asText(s.signedPartners)),
 		protocol.PathLog + "key":            local(asText(s.logKey)),
 		protocol.PathLog + "tile/{path...}": s.serveTile,
 
@@ -75,7 +74,6 @@ func (s *Server) readings() map[string]answer.Reading {
 		protocol.PathHosts + "/{key}": s.host,
 		protocol.PathProfile:          ofState(s, func(v *state.State) any { return v.Cluster().Profile.Public() }),
 		protocol.PathProjects:         func(r *http.Request) (any, error) { return s.Views.Projects(answer.Query(r, "project")) },
-		protocol.PathPartners:         s.partners,
 		protocol.PathPolicy:           ofState(s, views.Policy),
 		protocol.PathShares:           ofState(s, views.Shares),
 		protocol.PathPython:           ofState(s, func(v *state.State) any { return v.Python() }),

@@ -3,13 +3,15 @@ package requests
 import (
 	"context"
 
+	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // Checks validate the formats that only add-ons understand. A request is refused if it needs a check that is nil.
 type Checks struct {
-	Content Content
+	// Commands prepare the requests that the core does not handle itself.
+	Commands []Preparers
 
 	// Image decodes and validates the manifest of a container image.
 	Image func(manifest []byte) (Image, error)
@@ -18,13 +20,36 @@ type Checks struct {
 	BOINC func(context.Context, *protocol.BOINCApplication) ([]task.Digest, error)
 }
 
-// Content checks the profiles, news and pictures that the website shows. Its methods normalize text in place, and
-// return refusals.
-type Content interface {
-	Cluster(*protocol.SetProfile) error
-	Project(*protocol.SetProjectProfile) error
-	News(*protocol.NewsItem) error
-	Picture(file []byte) error
+// Preparers lists the requests that one add-on handles.
+type Preparers map[protocol.Purpose]Preparer
+
+// Preparer checks a request on the leader, and converts it to a command for the log. The signature has been verified,
+// but permissions are enforced later, by Apply.
+type Preparer func(context.Context, Sender, *protocol.Envelope) (state.Command, error)
+
+// Sender describes the account that signed a request.
+type Sender struct {
+	Request      state.Request // identifies the request in its command
+	Admin, Guest bool
+}
+
+// Decoded returns a Preparer that decodes the payload and passes it to prepare.
+func Decoded[T any](prepare func(context.Context, Sender, *T) (state.Command, error)) Preparer {
+	return func(ctx context.Context, from Sender, e *protocol.Envelope) (state.Command, error) {
+		return prepared(e, func(p *T) (state.Command, error) { return prepare(ctx, from, p) })
+	}
+}
+
+func (c *checker) prepareInAddon(e *protocol.Envelope) (state.Command, error) {
+	if c.Checks.Commands == nil {
+		return nil, unsupported("this request")
+	}
+	for _, preparers := range c.Checks.Commands {
+		if prepare, ok := preparers[e.Purpose]; ok {
+			return prepare(c.ctx, Sender{Request: c.q, Admin: c.admin, Guest: c.by.guest}, e)
+		}
+	}
+	return nil, protocol.Refuse(protocol.CodeMalformed, "unknown request purpose %d", e.Purpose)
 }
 
 // Image is the manifest of a container image.

@@ -107,11 +107,6 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		})
 	case protocol.PurposeCancel:
 		return prepared(e, c.cancel)
-	case protocol.PurposeSetProfile, protocol.PurposeChangeNews, protocol.PurposeSetProjectProfile, protocol.PurposeSetPicture:
-		if c.Checks.Content == nil {
-			return nil, unsupported("the website")
-		}
-		return c.prepareVersioned(e)
 	case protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan,
 		protocol.PurposeSetMinClient, protocol.PurposeServeBOINC, protocol.PurposeForget, protocol.PurposeGiveNotice:
 		return c.prepareVersioned(e)
@@ -121,31 +116,12 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		})
 	case protocol.PurposeOperate:
 		return prepared(e, c.operate)
-	case protocol.PurposeChangePartners:
-		return prepared(e, c.changePartners)
-	case protocol.PurposeSetClosing:
-		return prepared(e, c.setClosing)
-	case protocol.PurposeAppear:
-		return prepared(e, c.appear)
-	case protocol.PurposeSetPolicy:
-		return prepared(e, func(p *protocol.SetPolicy) (state.Command, error) {
-			if err := p.Policy.Check(); err != nil && c.admin { // Apply would not say what is wrong
-				return nil, Invalid(err)
-			}
-			return &state.SetPolicy{Request: c.q, Policy: p.Policy}, c.raiseVersion()
-		})
-	case protocol.PurposeSetSite:
-		return prepared(e, c.setSite)
-	case protocol.PurposeAdmit:
-		return prepared(e, func(p *protocol.Admit) (state.Command, error) {
-			return &state.Admit{Request: c.q, Project: p.Project, Class: p.Class}, checkHandles(p.Project)
-		})
 	case protocol.PurposeVouch:
 		return prepared(e, func(p *protocol.Vouch) (state.Command, error) {
 			return &state.Vouch{Request: c.q, Account: p.Account}, nil
 		})
 	}
-	return nil, protocol.Refuse(protocol.CodeMalformed, "unknown request purpose %d", e.Purpose)
+	return c.prepareInAddon(e)
 }
 
 // prepareVersioned prepares the commands that need cluster version 2 or later.
@@ -169,14 +145,6 @@ func (c *checker) prepareVersioned(e *protocol.Envelope) (state.Command, error) 
 		})
 	case protocol.PurposeServeBOINC:
 		return prepared(e, c.serveBOINC)
-	case protocol.PurposeSetPicture:
-		return prepared(e, c.setPicture)
-	case protocol.PurposeSetProfile:
-		return prepared(e, c.setProfile)
-	case protocol.PurposeChangeNews:
-		return prepared(e, c.changeNews)
-	case protocol.PurposeSetProjectProfile:
-		return prepared(e, c.setProjectProfile)
 	case protocol.PurposeForget:
 		return prepared(e, func(p *protocol.Forget) (state.Command, error) { return &state.Forget{Request: c.q, Job: p.Job}, nil })
 	case protocol.PurposeGiveNotice:

@@ -1,7 +1,6 @@
 package requests
 
 import (
-	"errors"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -30,29 +29,6 @@ func CheckText(what, text string, limit int) error {
 		if !unicode.IsPrint(r) {
 			return protocol.Refuse(protocol.CodeInvalid, "%s: the character %q is not printable", what, r)
 		}
-	}
-	return nil
-}
-
-// CheckName rejects a name that the public list of volunteers could not show.
-func CheckName(name string) error {
-	return errors.Join(CheckText("name", name, 64), checkLegible("name", name))
-}
-
-// checkLegible rejects names that look empty, or whose stacked marks would cover neighbouring rows.
-func checkLegible(what, name string) error {
-	marks := 0
-	for _, r := range name {
-		marks++
-		if !unicode.In(r, unicode.Mark, unicode.Join_Control) {
-			marks = 0
-		}
-		if marks > 3 {
-			return protocol.Refuse(protocol.CodeInvalid, "%s %q: more than three combining marks on one letter", what, name)
-		}
-	}
-	if name != "" && !strings.ContainsFunc(name, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }) {
-		return protocol.Refuse(protocol.CodeInvalid, "%s %q: must contain a letter or a digit", what, name)
 	}
 	return nil
 }

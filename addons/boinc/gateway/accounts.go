@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/crypto/argon2"
 
-	"github.com/sheafgrid/sheaf/coordinator/requests"
+	"github.com/sheafgrid/sheaf/addons/site/content"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -255,7 +255,7 @@ func userName(text string) string {
 }
 
 func checkUserName(name string) error {
-	if name == "" || requests.CheckName(name) != nil {
+	if name == "" || content.CheckName(name) != nil {
 		return deny(errorName, "A name must contain a letter or digit, and may have at most three accents on any one letter.")
 	}
 	return nil

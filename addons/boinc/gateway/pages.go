@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/sheafgrid/sheaf/addons/site/content"
 	"github.com/sheafgrid/sheaf/addons/site/web"
-	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -190,7 +190,7 @@ func chosenListing(key task.Key, form url.Values) (state.Command, error) {
 	c := &state.ChangeBoincAccount{Key: key, Name: userName(form.Get("name")), Listing: &state.BoincListing{Listed: form.Has("listed")}}
 	if c.Listing.Listed {
 		var err error
-		c.Listing.Team, c.Listing.TeamName, err = requests.ParseTeam(strings.TrimSpace(form.Get("team")))
+		c.Listing.Team, c.Listing.TeamName, err = content.ParseTeam(strings.TrimSpace(form.Get("team")))
 		if err != nil {
 			return nil, deny(errorName, "A team name can have up to %d printable characters, and needs a letter or a digit.", protocol.MaxNameLength)
 		}

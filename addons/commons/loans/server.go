@@ -13,7 +13,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Server reports what a cluster has lent and borrowed, and issues signed statements of what machines have given to it.
+// Server lists a cluster's partners, reports what it has lent and borrowed, and issues signed statements of what
+// machines have given to it.
 type Server struct {
 	addon.Core
 	public pace.Cached[protocol.LendingView]
@@ -23,6 +24,8 @@ type Server struct {
 func (s *Server) Routes() answer.Routes {
 	fresh := s.Forward.Fresh
 	return answer.Routes{
+		"GET " + protocol.PathPartners:                       fresh(answer.JSON(s.partners)),
+		"GET " + protocol.PathSignedPartners:                 fresh(s.serveSignedPartners),
 		"GET " + protocol.PathLending:                        fresh(answer.JSON(s.lending)),
 		"GET " + protocol.PathLatestBorrowed:                 fresh(answer.JSON(s.latestBorrowed)),
 		"GET " + protocol.PathAccountStatement + "{account}": fresh(s.serveAccountStatement),

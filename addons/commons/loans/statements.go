@@ -6,7 +6,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/commons/statement"
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -62,7 +61,7 @@ func (s *Server) draft(g giver, period statement.Period, logKey string) (*statem
 		return nil, protocol.Refuse(protocol.CodeTooLarge, "the statement would have %d rows, but the limit is %d; choose a shorter period with --from and --to", len(st.Rows), statement.MaxRows)
 	}
 	s.Node.View(func(v *state.State) {
-		own := views.Partners(v, logKey).Cluster
+		own := partnerList(v, logKey).Cluster
 		st.Cluster = statement.Party{Kind: statement.Cluster, Name: own.Label(), Key: logKey}
 		for i, id := range projects {
 			st.Rows[i].Project = v.Project(id).Name

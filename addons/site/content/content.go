@@ -1,4 +1,5 @@
-// Package content checks what operators and publishers put on the website, before a coordinator stores it.
+// Package content checks what operators, publishers and volunteers put on the website, before a coordinator stores it.
+// The checks normalize text in place, and return refusals.
 package content
 
 import (
@@ -12,20 +13,17 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
-// Checker implements requests.Content.
-type Checker struct{}
-
-// Cluster checks a change to the cluster's profile.
-func (c Checker) Cluster(p *protocol.SetProfile) error {
+// checkCluster checks a change to the cluster's profile.
+func checkCluster(p *protocol.SetProfile) error {
 	err := cmp.Or(tidyLine("name", p.Name, protocol.MaxNameLength), tidyLine("institution", p.Institution, protocol.MaxTitleLength), tidyContact(p.Contact))
 	if err == nil && len(p.Logo) > 0 {
-		err = c.Picture(p.Logo)
+		err = checkPicture(p.Logo)
 	}
 	return err
 }
 
-// Project checks a change to a project's profile.
-func (Checker) Project(p *protocol.SetProjectProfile) error {
+// checkProject checks a change to a project's profile.
+func checkProject(p *protocol.SetProjectProfile) error {
 	err := cmp.Or(tidyLine("title", p.Title, protocol.MaxTitleLength), tidyLine("people", p.People, protocol.MaxPeopleLength))
 	if p.Description != nil {
 		*p.Description = singleSpaced(*p.Description)
@@ -40,11 +38,11 @@ func (Checker) Project(p *protocol.SetProjectProfile) error {
 	return err
 }
 
-// Picture checks a logo or a project's picture.
-func (Checker) Picture(file []byte) error { return requests.Invalid(picture.Check(file)) }
+// checkPicture checks a logo or a project's picture.
+func checkPicture(file []byte) error { return requests.Invalid(picture.Check(file)) }
 
-// News checks a news item, and puts each of its paragraphs on one line.
-func (Checker) News(item *protocol.NewsItem) error {
+// checkNews checks a news item, and puts each of its paragraphs on one line.
+func checkNews(item *protocol.NewsItem) error {
 	err := tidyLine("title", &item.Title, protocol.MaxTitleLength)
 	if err == nil && item.Title == "" {
 		return protocol.Refuse(protocol.CodeInvalid, "a news item needs a title")
@@ -74,7 +72,7 @@ func tidyLine(what string, text *string, limit int) (err error) {
 		}
 		return r
 	}, *text)
-	*text, err = requests.ParseLine(what, strings.TrimSpace(visible), limit)
+	*text, err = parseLine(what, strings.TrimSpace(visible), limit)
 	return cmp.Or(err, checkEncoding(what, *text))
 }
 

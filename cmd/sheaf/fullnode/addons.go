@@ -12,6 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/commons/forecasts"
 	"github.com/sheafgrid/sheaf/addons/commons/grids"
 	"github.com/sheafgrid/sheaf/addons/commons/loans"
+	"github.com/sheafgrid/sheaf/addons/commons/terms"
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/addons/monitoring/exporter"
 	"github.com/sheafgrid/sheaf/addons/site"
@@ -59,13 +60,14 @@ func (a Addons) Attach(core addon.Core) addon.Hooks {
 	cfg.API = website.AdmitTabs(core.API)
 	boinc := gateway.New(cfg)
 	website.BOINC = boinc
+	commands := []requests.Preparers{content.Preparers(core), terms.Preparers(core)}
 
 	hooks := addon.Hooks{
 		Routes:  []answer.Routes{website.Routes(), lending.Routes(), forecaster.Routes(), boinc.APIRoutes(), backupapi.Routes(core)},
 		Gateway: boinc,
 		Monitor: monitor,
 		Wrap:    gateway.AcceptDoubleSlashes,
-		Checks:  requests.Checks{Content: content.Checker{}, Image: decodeImage, BOINC: boinc.CheckApplication},
+		Checks:  requests.Checks{Commands: commands, Image: decodeImage, BOINC: boinc.CheckApplication},
 		Run:     []pace.Loop{website.Run},
 	}
 	if len(a.Power) > 0 {

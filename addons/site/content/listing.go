@@ -1,7 +1,9 @@
-package requests
+package content
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -9,22 +11,23 @@ import (
 	"golang.org/x/text/cases"
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-func (c *checker) appear(p *protocol.Appear) (state.Command, error) {
-	name, err := ParseLine("name", p.Name, protocol.MaxNameLength)
+func (c *checker) appear(ctx context.Context, from requests.Sender, p *protocol.Appear) (state.Command, error) {
+	name, err := parseLine("name", p.Name, protocol.MaxNameLength)
 	if err != nil {
 		return nil, err
 	}
-	command := &state.Appear{Request: c.q, Name: name}
+	command := &state.Appear{Request: from.Request, Name: name}
 	command.Team, command.TeamName, err = ParseTeam(p.Team)
 	if err != nil || command.TeamName == "" {
 		return command, err
 	}
-	if err := c.raiseVersion(); err != nil {
+	if err := c.Members.RaiseVersion(ctx); err != nil {
 		return nil, err
 	}
 	var version uint16
@@ -36,8 +39,8 @@ func (c *checker) appear(p *protocol.Appear) (state.Command, error) {
 	return command, nil
 }
 
-// ParseLine checks a name or title as somebody typed it, and returns it with composed accents and single spaces.
-func ParseLine(what, typed string, limit int) (string, error) {
+// parseLine checks a name or title as somebody typed it, and returns it with composed accents and single spaces.
+func parseLine(what, typed string, limit int) (string, error) {
 	tooLong := protocol.Refuse(protocol.CodeInvalid, "%s: expected at most %d characters of UTF-8 text", what, limit)
 	if len(typed) > 16*limit || !utf8.ValidString(typed) { // before any work is spent on it
 		return "", tooLong
@@ -60,7 +63,7 @@ func ParseTeam(typed string) (key, name string, err error) {
 	if typed == "" || task.CheckHandle(typed) == nil {
 		return typed, "", nil
 	}
-	name, err = ParseLine("team", typed, protocol.MaxNameLength)
+	name, err = parseLine("team", typed, protocol.MaxNameLength)
 	if err != nil {
 		return "", "", err
 	}
@@ -92,4 +95,27 @@ func teamKey(name string) string {
 		return ' '
 	}, cases.Fold().String(norm.NFKD.String(name)))
 	return norm.NFC.String(strings.Join(strings.Fields(folded), "-"))
+}
+
+// CheckName rejects a name that the public list of volunteers could not show.
+func CheckName(name string) error {
+	return errors.Join(requests.CheckText("name", name, 64), checkLegible("name", name))
+}
+
+// checkLegible rejects names that look empty, or whose stacked marks would cover neighbouring rows.
+func checkLegible(what, name string) error {
+	marks := 0
+	for _, r := range name {
+		marks++
+		if !unicode.In(r, unicode.Mark, unicode.Join_Control) {
+			marks = 0
+		}
+		if marks > 3 {
+			return protocol.Refuse(protocol.CodeInvalid, "%s %q: more than three combining marks on one letter", what, name)
+		}
+	}
+	if name != "" && !strings.ContainsFunc(name, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }) {
+		return protocol.Refuse(protocol.CodeInvalid, "%s %q: must contain a letter or a digit", what, name)
+	}
+	return nil
 }
