@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
-	"time"
 
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/remote"
@@ -15,16 +13,8 @@ import (
 	"github.com/sheafgrid/sheaf/publisher"
 )
 
-// visitTimeout limits the whole conversation with another cluster.
-const visitTimeout = 10 * time.Second
-
-var (
-	// ErrNoPartnerList means that a cluster runs a release without partner lists.
-	ErrNoPartnerList = errors.New("the cluster is too old to support partners; its operator must upgrade all coordinators")
-
-	// ErrKeyChanged means that a partner's address leads to a cluster with another key than the agreed one.
-	ErrKeyChanged = errors.New("its key differs from the one in the agreement")
-)
+// ErrNoPartnerList means that a cluster runs a release without partner lists.
+var ErrNoPartnerList = errors.New("the cluster is too old to support partners; its operator must upgrade all coordinators")
 
 // Partners returns the cluster's verified partner list, and remembers whose addresses it names.
 func (a *Account) Partners(ctx context.Context) (*protocol.PartnerList, error) {
@@ -56,8 +46,8 @@ type Visit struct {
 	List     *protocol.PartnerList // that cluster's own list
 }
 
-// visit connects without a key. The caller must close the visit's Remote.
-func (a *Account) visit(ctx context.Context, to remote.Config) (*Visit, error) {
+// Visit connects to another cluster without a key. The caller must close the visit's Remote.
+func (a *Account) Visit(ctx context.Context, to remote.Config) (*Visit, error) {
 	config := a.Config
 	config.Logger = slog.New(slog.DiscardHandler)
 	r, err := config.open(to)
@@ -78,51 +68,6 @@ func (a *Account) visit(ctx context.Context, to remote.Config) (*Visit, error) {
 	return v, nil
 }
 
-// Inspect reads the partner list at addresses that the user gave, and reports where they lead. It signs nothing.
-func (a *Account) Inspect(ctx context.Context, urls []string) (*protocol.PartnerList, remote.Network, error) {
-	ctx, cancel := context.WithTimeout(ctx, min(visitTimeout, a.Config.Timeout))
-	defer cancel()
-	v, err := a.visit(ctx, remote.Config{URLs: urls})
-	if err != nil {
-		return nil, 0, timedOut(ctx, err)
-	}
-	defer v.Remote.Close()
-	return v.List, v.Remote.Network(), nil
-}
-
-// VisitAll connects to clusters from this cluster's partner list, all at once and without a key. It calls use for each
-// one that still has the listed key, and returns each one's error.
-func (a *Account) VisitAll(ctx context.Context, refs []protocol.ClusterRef, use func(context.Context, int, *Visit) error) []error {
-	ctx, cancel := context.WithTimeout(ctx, min(visitTimeout, a.Config.Timeout))
-	defer cancel()
-	errs := make([]error, len(refs))
-	var wg sync.WaitGroup
-	for i, ref := range refs {
-		wg.Go(func() {
-			v, err := a.visitListed(ctx, ref)
-			if err == nil {
-				err = use(ctx, i, v)
-				v.Remote.Close()
-			}
-			errs[i] = timedOut(ctx, err)
-		})
-	}
-	wg.Wait()
-	return errs
-}
-
-func (a *Account) visitListed(ctx context.Context, ref protocol.ClusterRef) (*Visit, error) {
-	v, err := a.visit(ctx, remote.Config{URLs: ref.URLs, Cluster: ref.ID, Referrer: a.Remote.Network()})
-	switch {
-	case errors.Is(err, remote.ErrOtherCluster), errors.Is(err, protocol.ErrFingerprint):
-		return nil, ErrKeyChanged
-	case err == nil && v.List.Cluster.Key != ref.Key:
-		v.Remote.Close()
-		return nil, ErrKeyChanged
-	}
-	return v, err
-}
-
 // SignAs makes the visit sign its requests with the account's key, unless the signatures would also be valid at
 // another cluster that the user knows.
 func (v *Visit) SignAs(a *Account) error {
@@ -131,14 +76,6 @@ func (v *Visit) SignAs(a *Account) error {
 	err := known.checkClaim(v.Remote.Contact(), listed.URLs)
 	if err == nil {
 		v.Key, v.session = a.Key, v.Remote.NewSession(a.Key)
-	}
-	return err
-}
-
-// timedOut replaces an error that the visit's time limit has caused.
-func timedOut(ctx context.Context, err error) error {
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("%w in time", remote.ErrUnreachable)
 	}
 	return err
 }

@@ -46,7 +46,7 @@ func CheckPartners(ctx context.Context, c *account.Account, partners []protocol.
 	for i, p := range partners {
 		all[i], refs[i] = PartnerStatus{Partner: p, State: PartnerOK}, p.Cluster
 	}
-	errs := c.VisitAll(ctx, refs, func(_ context.Context, i int, v *account.Visit) error {
+	errs := VisitAll(ctx, c, refs, func(_ context.Context, i int, v *account.Visit) error {
 		switch {
 		case v.List.Closing != nil:
 			all[i].State, all[i].Closing = PartnerClosing, v.List.Closing
@@ -61,7 +61,7 @@ func CheckPartners(ctx context.Context, c *account.Account, partners []protocol.
 		switch {
 		case err == nil:
 			continue
-		case errors.Is(err, account.ErrKeyChanged):
+		case errors.Is(err, errKeyChanged):
 			all[i].State = PartnerKeyChanged
 		case errors.Is(err, remote.ErrUnreachable):
 			all[i].State = PartnerUnreachable
@@ -83,7 +83,7 @@ type Candidate struct {
 // address, because any server could relay another cluster's list.
 func Identify(ctx context.Context, c *account.Account, address string) (*Candidate, error) {
 	given := strings.Split(address, ",")
-	list, network, err := c.Inspect(ctx, given)
+	list, network, err := inspect(ctx, c, given)
 	if err != nil {
 		return nil, fmt.Errorf("cannot identify the cluster at %s: %w", account.BaseURL(given[0]), err)
 	}

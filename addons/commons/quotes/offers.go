@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/addons/commons/agreements"
 	"github.com/sheafgrid/sheaf/addons/porting/trial"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -45,7 +46,7 @@ func Offers(ctx context.Context, f *trial.Report, a *account.Account, list *prot
 		}
 	}
 	others := offers[1:]
-	errs := a.VisitAll(ctx, refs, func(ctx context.Context, i int, v *account.Visit) error {
+	errs := agreements.VisitAll(ctx, a, refs, func(ctx context.Context, i int, v *account.Visit) error {
 		err := v.SignAs(a)
 		if err != nil {
 			return err
