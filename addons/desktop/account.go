@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
+	"github.com/sheafgrid/sheaf/addons/site/invite"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/remote"
@@ -50,11 +51,11 @@ func (c *inviteCommand) Run(a *app) error {
 		if err != nil {
 			return err
 		}
-		invitation, err := identity.InviteNew(account, rand.Reader)
+		invitation, err := invite.New(account, rand.Reader)
 		if err != nil {
 			return err
 		}
-		links = append(links, address.Base+"/give#invitation="+invitation.Code())
+		links = append(links, address.Base+"/give#invitation="+invite.Code(invitation))
 	}
 	a.Print(struct {
 		Links []string `json:"links"`

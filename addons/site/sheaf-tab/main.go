@@ -16,6 +16,7 @@ import (
 	"syscall/js"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/site/invite"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -134,14 +135,14 @@ func invited(order js.Value) (*identity.Invitation, error) {
 		if err != nil {
 			return nil, fmt.Errorf("the file you chose does not contain an account key: %w", err)
 		}
-		invitation, err := identity.InviteNew(account, rand.Reader)
+		invitation, err := invite.New(account, rand.Reader)
 		if err == nil {
-			tell("invitation", invitation.Code())
+			tell("invitation", invite.Code(invitation))
 		}
 		return &invitation, err
 	}
 	if code := order.Get("invitation"); code.Truthy() {
-		invitation, err := identity.ParseInvitation(code.String())
+		invitation, err := invite.Parse(code.String())
 		return &invitation, err
 	}
 	return nil, nil

@@ -1,4 +1,4 @@
-package identity_test
+package invite_test
 
 import (
 	"bytes"
@@ -8,16 +8,17 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/site/invite"
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 )
 
 func invitation(t testing.TB) identity.Invitation {
 	account := ed25519.NewKeyFromSeed(bytes.Repeat([]byte{7}, ed25519.SeedSize))
-	i, err := identity.InviteNew(account, bytes.NewReader(make([]byte, ed25519.SeedSize)))
+	i, err := invite.New(account, bytes.NewReader(make([]byte, ed25519.SeedSize)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if code, _ := base64.RawURLEncoding.DecodeString(i.Code()); bytes.Contains(code, account.Seed()) {
+	if code, _ := base64.RawURLEncoding.DecodeString(invite.Code(i)); bytes.Contains(code, account.Seed()) {
 		t.Fatal("the code holds the account's secret")
 	}
 	return i
@@ -25,15 +26,15 @@ func invitation(t testing.TB) identity.Invitation {
 
 func TestAnInvitationIsWholeOrRefused(t *testing.T) {
 	want := invitation(t)
-	code := want.Code()
-	if got, err := identity.ParseInvitation(code); err != nil || !reflect.DeepEqual(got, want) {
+	code := invite.Code(want)
+	if got, err := invite.Parse(code); err != nil || !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %+v, %v", got, err)
 	}
 	for at := range code {
 		changed := []byte(code)
 		changed[at] ^= 1
 		for _, wrong := range []string{code[:at], string(changed), code[:at] + "\n" + code[at+1:]} {
-			if _, err := identity.ParseInvitation(wrong); !errors.Is(err, identity.ErrCode) {
+			if _, err := invite.Parse(wrong); !errors.Is(err, invite.ErrCode) {
 				t.Errorf("%q: %v", wrong, err)
 			}
 		}
@@ -42,10 +43,10 @@ func TestAnInvitationIsWholeOrRefused(t *testing.T) {
 
 func FuzzParseInvitation(f *testing.F) {
 	good := invitation(f)
-	f.Add(good.Code())
+	f.Add(invite.Code(good))
 	f.Fuzz(func(t *testing.T, code string) {
-		if i, err := identity.ParseInvitation(code); err == nil && i.Code() != code {
-			t.Errorf("%q is read as %q", code, i.Code())
+		if i, err := invite.Parse(code); err == nil && invite.Code(i) != code {
+			t.Errorf("%q is read as %q", code, invite.Code(i))
 		}
 	})
 }
