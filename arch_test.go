@@ -46,7 +46,7 @@ var below = map[string][]string{
 
 // exceptions are the only files of the core that import add-ons. Programs that use the released Go API run scripts,
 // environments and images without any wiring, so the library has to supply them. The build tag noaddons omits these files.
-var exceptions = []string{"publisher/addons.go", "publisher/local/addons.go"}
+var exceptions = []string{"publisher/addons.go", "publisher/cluster/addons.go", "publisher/cpython/addons.go", "publisher/local/addons.go"}
 
 // addons lists each add-on with the other add-ons that it may import. They must stand above it, which rules out cycles.
 var addons = []struct{ name, imports string }{
@@ -57,11 +57,12 @@ var addons = []struct{ name, imports string }{
 	{"monitoring", ""},
 	{"s3", ""},
 	{"backup", "s3"},
+	{"cpython", ""},
 	{"environments", "containers"},
 	{"tables", "containers"},
 	{"python", "containers environments"},
 	{"slurm", "environments python"},
-	{"porting", "containers environments gpu python"},
+	{"porting", "containers cpython environments gpu python"},
 	{"commons", "porting"},
 	{"site", "commons tables"},
 	{"boinc", "certificates site"},

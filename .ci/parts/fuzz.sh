@@ -32,9 +32,9 @@ coordinator() { fuzz_in coordinator lab; }
 check long client "$(inputs_in client addons/{batch,desktop})"
 client() { fuzz_in client addons/{batch,desktop}; }
 
-check long publisher "$(inputs_in publisher addons/{environments,porting,python,slurm,tables})"
-publisher() { fuzz_in publisher addons/{environments,porting,python,slurm,tables}; }
+check long publisher "$(inputs_in publisher addons/{cpython,environments,porting,python,slurm,tables})"
+publisher() { fuzz_in publisher addons/{cpython,environments,porting,python,slurm,tables}; }
 
-elsewhere=('*_test.go' ':!'{coordinator,lab,client,publisher,addons/{batch,desktop,environments,porting,python,slurm,tables}})
+elsewhere=('*_test.go' ':!'{coordinator,lab,client,publisher,addons/{batch,cpython,desktop,environments,porting,python,slurm,tables}})
 check long others "$(inputs_in "${elsewhere[@]}")"
 others() { fuzz_in "${elsewhere[@]}"; }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/cpython/sandboxed"
 	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/addons/porting/trial"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -48,7 +49,7 @@ func (c *taskRunCommand) Run(a *app) error {
 		},
 	}
 	if p.script != nil {
-		q.Inputs = local.WithFiles(q.Inputs, p.script.Files)
+		q.Inputs = sandboxed.WithFiles(q.Inputs, p.script.Files)
 		q.Args = slices.Insert(q.Args, 0, p.script.Path())
 	}
 	if p.environment != nil {

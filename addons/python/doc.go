@@ -4,8 +4,9 @@
 //
 // # What it needs from the core
 //
-// The planner calls package scripts through the interfaces in publisher/software, and publisher/cpython finds runtimes
-// and packs modules. The commands try a runtime with publisher/local, and upload it like any other program.
+// The planner calls package scripts through the interfaces in publisher/software, and publisher/local calls package
+// trials. Runtimes and packed modules come from the cpython add-on, through publisher/cpython.
+// The commands try a runtime with publisher/local, and upload it like any other program.
 //
 // # How it is tested
 //

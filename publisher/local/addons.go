@@ -8,15 +8,19 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/containers"
 	"github.com/sheafgrid/sheaf/addons/containers/container"
+	"github.com/sheafgrid/sheaf/addons/cpython/sandboxed"
 	"github.com/sheafgrid/sheaf/addons/gpu"
+	"github.com/sheafgrid/sheaf/addons/python/trials"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Go programs that use this package can run containers without setting anything up. That is a released promise, so this
-// file imports add-ons although it belongs to the core. The build tag noaddons leaves it out.
+// Go programs that use this package can run scripts and containers without any setup. That is a released promise, so
+// this file imports add-ons although it belongs to the core. The build tag noaddons leaves it out.
 
 // extensions returns what a sandbox process can do besides running WebAssembly on the CPU.
 func extensions() sandbox.Extensions {
@@ -45,4 +49,20 @@ func tryNative(ctx context.Context, r sandbox.Runner, meter uint16) error {
 		return err
 	}
 	return containers.TryImage(ctx, r, dir, version)
+}
+
+// tryEnvironments adapts try to calls that run in environments.
+func tryEnvironments(try publisher.TryTask, say func(format string, args ...any)) publisher.TryTask {
+	return trials.InEnvironments(try, CheckEnvironments, say)
+}
+
+// PythonTools lets package cpython use the sandbox and the user's cache directory.
+func PythonTools(say func(format string, args ...any)) cpython.Tools {
+	return cpython.Tools{Cache: userdir.Cache(), Say: say, Run: func(ctx context.Context, module []byte, args []string, in cpython.Files) ([]byte, error) {
+		runner, err := NewRunner(say)
+		if err != nil {
+			return nil, err
+		}
+		return sandboxed.Run(ctx, runner, module, args, in)
+	}}
 }

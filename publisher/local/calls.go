@@ -7,7 +7,6 @@ import (
 	"io"
 	"sync"
 
-	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/table"
@@ -16,22 +15,7 @@ import (
 
 // TryTask lets the planner measure calls in the sandbox. say is told about slow steps.
 func TryTask(say func(format string, args ...any)) publisher.TryTask {
-	try := tryTask(say)
-	tryNatively := remembered(userdir.Work("trials"), try)
-	var warned sync.Once
-	return func(ctx context.Context, plan *publisher.Plan) (publisher.Trial, error) {
-		if plan.Spec.Meter != task.MeterPinnedAMD64 {
-			return try(ctx, plan)
-		}
-		trial, err := tryNatively(ctx, plan)
-		if err == nil || CheckEnvironments(ctx) == nil || ctx.Err() != nil {
-			return trial, err
-		}
-		warned.Do(func() {
-			say("this machine cannot run the environment to measure the calls, so each gets its own task; if they are short, set chunksize")
-		})
-		return publisher.Trial{Lost: true}, nil
-	}
+	return tryEnvironments(tryTask(say), say)
 }
 
 func tryTask(say func(format string, args ...any)) publisher.TryTask {

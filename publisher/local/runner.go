@@ -2,20 +2,12 @@ package local
 
 import (
 	"bytes"
-	"context"
-	"fmt"
-	"maps"
 	"path/filepath"
-	"slices"
 	"sync"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
-	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // NewRunner returns a sandbox for a user who is waiting for the result. It keeps compiled code and unpacked images in
@@ -52,40 +44,4 @@ func programName(module []byte) string {
 		return "Python"
 	}
 	return "the program"
-}
-
-// PythonTools lets package cpython use the sandbox and the user's cache directory.
-func PythonTools(say func(format string, args ...any)) cpython.Tools {
-	return cpython.Tools{Cache: userdir.Cache(), Say: say, Run: func(ctx context.Context, module []byte, args []string, in cpython.Files) ([]byte, error) {
-		runner, err := NewRunner(say)
-		if err != nil {
-			return nil, err
-		}
-		const hour = task.Millis(3_600_000)
-		o, err := runner.Run(ctx, sandbox.Request{
-			Module: module, Meter: wasm.MeterForSize(wasm.MatrixMeter, len(module)), Args: args, Inputs: WithFiles(nil, in),
-			Limits: task.Limits{Work: task.MaxWork, Memory: 1 << 30, Output: 512 << 20, Wall: hour, Deadline: hour},
-		}, nil)
-		if err != nil {
-			return nil, err
-		}
-		if o.Exit != 0 {
-			return nil, fmt.Errorf("the runtime failed (%s); is it a build of %s? It wrote: %s", o.Exit, cpython.RuntimeName, terminal.ErrorSummary(o.Diagnostic, true))
-		}
-		for i, f := range o.Outputs {
-			if f.Name == task.OutputStdout {
-				return o.Contents[i], nil
-			}
-		}
-		return nil, nil
-	}}
-}
-
-// WithFiles adds files to inputs, replacing inputs that have the same paths.
-func WithFiles(inputs []sandbox.InputFile, files cpython.Files) []sandbox.InputFile {
-	for _, path := range slices.Sorted(maps.Keys(files)) {
-		inputs = slices.DeleteFunc(inputs, func(in sandbox.InputFile) bool { return in.Path == path })
-		inputs = append(inputs, sandbox.InputFile{Path: path, Size: int64(len(files[path])), Content: bytes.NewReader(files[path])})
-	}
-	return inputs
 }

@@ -32,7 +32,7 @@ fi
 step "ruff and mypy"
 cd "$root"
 git ls-files -z '*.py' | xargs -0 "$tools/bin/ruff" check --no-cache
-"$tools/bin/ruff" format --no-cache --check publisher
+"$tools/bin/ruff" format --no-cache --check publisher addons/cpython
 # Scripts in different folders may share a name, so each folder is checked by itself. The language model's
 # scripts need packages of their own, and examples/language/check.sh checks them.
 git ls-files '*.py' ':!*/tests/*' ':!*/testdata/*' ':!examples/language' ':!examples/environments' ':!examples/analysis' ':!deploy/python/science/src' ':!deploy/python/training' | xargs dirname | sort -u | while read -r folder; do

@@ -23,7 +23,7 @@ class Library(NamedTuple):
     version: str
 
 
-# By their top-level modules. They must match publisher/cpython/stack.go.
+# By their top-level modules. They must match addons/cpython/stack.go.
 LIBRARIES = {
     "pandas": Library("pandas", "3.0.6"),
     "matplotlib": Library("matplotlib", "3.10.9"),

@@ -35,7 +35,7 @@ def imports(job, file="own-modules/_sheaf_wanted.py"):
 
 
 def test_the_libraries_are_those_of_the_runtimes():
-    source = (Path(__file__).parents[2] / "cpython/stack.go").read_text()
+    source = (Path(__file__).parents[3] / "addons/cpython/stack.go").read_text()
     rows = re.findall(r'\{"(\w+)", "([\d.]+)", (?:Data|Science), \[\]string\{(.*?)\}', source)
     want = {top: (name.replace("_", "-"), version) for name, version, tops in rows for top in re.findall(r"\w+", tops)}
     assert want == _stack.LIBRARIES

@@ -1,8 +1,3 @@
-// Package cpython makes Python scripts fit for the sandbox: it finds the runtime, the modules that a script imports, and
-// the packages that a job names.
-//
-// The same files give the same archive of packages on every machine. Scripts and packages are only compiled here, by the
-// runtime in the sandbox that the caller provides, and never run. The package starts no goroutine.
 package cpython
 
 import (
@@ -30,7 +25,7 @@ const otherSources = "You can also copy " + RuntimeName + " from a release into 
 func IsScript(program string) bool { return strings.EqualFold(filepath.Ext(program), ".py") }
 
 // Files are contents by their paths, which have forward slashes.
-type Files map[string][]byte
+type Files = map[string][]byte
 
 // Tools are what a caller lends to the package. With none of them, the installed runtime is used, scripts are not
 // checked, and packages travel as source, which tasks take longer to import.

@@ -1,4 +1,5 @@
-package local
+// Package trials measures Python calls in environments, where work is CPU time and so varies from run to run.
+package trials
 
 import (
 	"context"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -21,6 +23,26 @@ const (
 	trialLifetime = 90 * 24 * time.Hour
 	maxTrialBytes = 1 << 20
 )
+
+// InEnvironments wraps try so that its measurements in environments are kept on disk. If one fails, and check finds that
+// this machine cannot run environments, the trial counts as lost. Other plans go straight to try.
+func InEnvironments(try publisher.TryTask, check func(context.Context) error, say func(format string, args ...any)) publisher.TryTask {
+	tryNatively := remembered(userdir.Work("trials"), try)
+	var warned sync.Once
+	return func(ctx context.Context, plan *publisher.Plan) (publisher.Trial, error) {
+		if plan.Spec.Meter != task.MeterPinnedAMD64 {
+			return try(ctx, plan)
+		}
+		trial, err := tryNatively(ctx, plan)
+		if err == nil || check(ctx) == nil || ctx.Err() != nil {
+			return trial, err
+		}
+		warned.Do(func() {
+			say("this machine cannot run the environment to measure the calls, so each gets its own task; if they are short, set chunksize")
+		})
+		return publisher.Trial{Lost: true}, nil
+	}
+}
 
 // remembered stores each trial in dir. CPU times vary, but a repeated job must get the same packing in order to resume.
 func remembered(dir string, try publisher.TryTask) publisher.TryTask {

@@ -1,4 +1,5 @@
-package cluster
+// Package download copies Python runtimes from a cluster, and checks them against their digests.
+package download
 
 import (
 	"context"
@@ -8,20 +9,26 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// FetchPython downloads the cluster's Python runtime to path, with its licenses beside it, unless the file is already
+// Cluster is a source of runtimes.
+type Cluster struct {
+	Account *account.Account
+	Logf    func(format string, args ...any) // reports progress
+}
+
+// Fetch downloads the cluster's Python runtime to path, with its licenses beside it, unless the file is already
 // that runtime. If the cluster has no runtime, any existing file is accepted. The file's name may select a large runtime.
-func (c *Client) FetchPython(ctx context.Context, path string) error {
-	v, err := account.Get[protocol.PythonView](ctx, c.account, protocol.PathPython)
+func (c Cluster) Fetch(ctx context.Context, path string) error {
+	v, err := account.Get[protocol.PythonView](ctx, c.Account, protocol.PathPython)
 	if err != nil && !protocol.HasCode(err, protocol.CodeNotFound) { // an older coordinator has no such route
 		return err
 	}
@@ -35,13 +42,13 @@ func (c *Client) FetchPython(ctx context.Context, path string) error {
 		return nil
 	}
 	if program.IsZero() {
-		return fmt.Errorf("%w or in the cluster. The operator can publish it with: sheaf operator python --account operator.key --server %s", cpython.ErrNoRuntime, c.account.Servers())
+		return fmt.Errorf("%w or in the cluster. The operator can publish it with: sheaf operator python --account operator.key --server %s", cpython.ErrNoRuntime, c.Account.Servers())
 	}
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	c.logf("downloading the Python runtime %s (%s) from the cluster (first time only)", program.Short(), stack.File())
+	c.Logf("downloading the Python runtime %s (%s) from the cluster (first time only)", program.Short(), stack.File())
 	for i, name := range stack.LicenseFiles() { // first, so that an interruption leaves no runtime without them
 		err := c.fetchLicenses(ctx, v.LicenseBlobs()[i], filepath.Join(dir, name))
 		if err != nil {
@@ -55,7 +62,7 @@ func (c *Client) FetchPython(ctx context.Context, path string) error {
 	return fsutil.WriteFileAtomic(path, module, 0o644)
 }
 
-func (c *Client) fetchLicenses(ctx context.Context, blob task.Digest, path string) error {
+func (c Cluster) fetchLicenses(ctx context.Context, blob task.Digest, path string) error {
 	if blob.IsZero() {
 		return nil
 	}
@@ -71,8 +78,8 @@ func (c *Client) fetchLicenses(ctx context.Context, blob task.Digest, path strin
 }
 
 // fetchModule downloads in compressed parts, and continues where a connection broke off.
-func (c *Client) fetchModule(ctx context.Context, blob task.Digest, name string) ([]byte, error) {
-	transfer := remote.NewDownloader(c.account.Remote).FromCoordinators(blob)
+func (c Cluster) fetchModule(ctx context.Context, blob task.Digest, name string) ([]byte, error) {
+	transfer := remote.NewDownloader(c.Account.Remote).FromCoordinators(blob)
 	size, err := transfer.Size(ctx)
 	if err != nil {
 		return nil, err
@@ -80,7 +87,7 @@ func (c *Client) fetchModule(ctx context.Context, blob task.Digest, name string)
 	if size < 0 || size > wasm.MaxLargeBytes {
 		return nil, fmt.Errorf("it has %d bytes, but the limit is %d; tell the cluster's operator", size, wasm.MaxLargeBytes)
 	}
-	got := &progressBuffer{data: make([]byte, 0, size), name: name, logf: c.logf, toldAt: time.Now()}
+	got := &progressBuffer{data: make([]byte, 0, size), name: name, logf: c.Logf, toldAt: time.Now()}
 	err = transfer.Fetch(ctx, 0, size, got)
 	if err == nil && task.Sum(got.data) != blob {
 		err = errors.New("the download has the wrong digest; try again, or tell the cluster's operator")

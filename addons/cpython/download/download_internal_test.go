@@ -1,4 +1,4 @@
-package cluster
+package download
 
 import (
 	"bytes"
@@ -15,10 +15,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -60,14 +60,14 @@ func TestFetchPython(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, dir := New(account.New(r, nil)), t.TempDir()
-	defer c.Close()
+	c, dir := Cluster{account.New(r, nil), t.Logf}, t.TempDir()
+	defer r.Close()
 
-	err = c.FetchPython(t.Context(), filepath.Join(dir, cpython.Data.File()))
+	err = c.Fetch(t.Context(), filepath.Join(dir, cpython.Data.File()))
 	if err != nil || writes.Load() < 50 {
 		t.Fatalf("got %v after %d writes, want success after a dropped connection", err, writes.Load())
 	}
-	err = c.FetchPython(t.Context(), filepath.Join(dir, cpython.Science.File()))
+	err = c.Fetch(t.Context(), filepath.Join(dir, cpython.Science.File()))
 	if !strings.Contains(fmt.Sprint(err), "wrong digest") {
 		t.Errorf("a damaged runtime gave %v", err)
 	}

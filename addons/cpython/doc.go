@@ -1,0 +1,17 @@
+// Package cpython makes Python scripts fit for the sandbox: it finds the runtime, the modules that a script imports, and
+// the packages that a job names.
+//
+// The same files give the same archive of packages on every machine. Scripts and packages are only compiled here, by the
+// runtime in the sandbox that the caller provides, and never run. The package starts no goroutine.
+//
+// # What it needs from the core
+//
+// This package needs only files and digests. Callers reach it through publisher/cpython, which declares the types of
+// the released Go API. Package download reads a cluster's runtimes with a publisher's account, and package sandboxed
+// runs them with a sandbox.Runner.
+//
+// # How it is tested
+//
+// The tests use temporary directories and a fake sandbox, and the import scanner has fuzz targets. With -long, they also
+// use a real pip. The CI parts "python" and "science" run the real runtimes.
+package cpython
