@@ -153,6 +153,22 @@ func (x *Needs) ofJob(n task.JobNumber) task.JobID {
 	if j.State == JobDone && !x.s.Trust.settled(n) { // its errata are being computed
 		return j.ID
 	}
+	return x.reader(n)
+}
+
+// KeptOnlyForErrata reports whether a job would be forgotten now, but for the search for errata.
+func (s *State) KeptOnlyForErrata(job task.JobNumber, now task.Millis) bool {
+	needs := s.Needs()
+	read := func(n task.JobNumber) bool { return !needs.reader(n).IsZero() }
+	for h := range s.Holdings() {
+		if h.due(&s.cluster, now) && slices.Contains(s.OwnJobs(h), job) {
+			return s.Trust.Revising(job) && !slices.ContainsFunc(s.OwnJobs(h), read)
+		}
+	}
+	return false
+}
+
+func (x *Needs) reader(n task.JobNumber) task.JobID {
 	if x.readers == nil {
 		x.readers = map[task.JobNumber]task.JobID{}
 		x.findLinks()

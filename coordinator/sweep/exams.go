@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/sheaves"
 )
@@ -188,7 +189,7 @@ func (s *Sweeper) conclude(ctx context.Context) (bool, error) {
 	for _, e := range all {
 		c := &state.Conclude{Job: e.exam}
 		if e.done {
-			if err := s.judgeExam(ctx, &e, c); err != nil {
+			if err := s.judgeExam(ctx, &e, c); err != nil && !s.futile(e.of, err) {
 				failed = fmt.Errorf("results of a verification job: %w", err)
 				continue
 			}
@@ -245,12 +246,25 @@ func (s *Sweeper) reviseNext(ctx context.Context) (revised bool, failed error) {
 			break
 		}
 		err := s.unrevisable.try(r.stage, func() error { return s.revise(ctx, r) })
+		if s.futile(r.stage, err) {
+			err = s.commit(ctx, &state.Revise{Stage: r.stage, Next: r.next})
+		}
 		if err == nil {
 			return true, nil // an error would pause the loop; the round that revises nothing reports it
 		}
 		from, failed = r.stage+1, errors.Join(failed, fmt.Errorf("searching job %s for wrong results: %w", r.job, err))
 	}
 	return false, failed
+}
+
+// futile reports whether to give up a search for errata, because it needs a lost blob and only keeps its job from being
+// forgotten.
+func (s *Sweeper) futile(stage task.StageID, err error) (futile bool) {
+	if storage.IsMissingOrDamaged(err) {
+		now := s.node.Now()
+		s.node.View(func(st *state.State) { futile = st.KeptOnlyForErrata(st.JobOf(stage), now) })
+	}
+	return futile
 }
 
 // nextRevision finds the first revision that is due, from a stage on.

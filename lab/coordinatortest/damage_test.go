@@ -172,7 +172,8 @@ func TestALostSheafHoldsUpNoOtherErrata(t *testing.T) {
 			s.Check.Bound = task.MaxBound
 			return work(t, c, p.Submit(s), hosts, nil).Job
 		}
-		sealed(t, c, finish(4, hosts...))
+		damaged := finish(4, hosts...)
+		sealed(t, c, damaged)
 		var sheaf task.Digest
 		c.Leader().State(func(s *state.State) { s.SealedParts(1, 0, 1, func(p state.Part) { sheaf = p.Sheaf }) })
 		c.Kill(node) // which empties its caches
@@ -194,5 +195,11 @@ func TestALostSheafHoldsUpNoOtherErrata(t *testing.T) {
 				t.Errorf("the damaged job is still being searched: %t, and the later one: %t; want only the first", s.Trust.Revising(1), s.Trust.Revising(n))
 			}
 		})
+
+		forget(p, damaged)
+		time.Sleep(time.Minute)
+		if v := c.Job(damaged); !v.Forgotten() {
+			t.Errorf("the search keeps the damaged job from being forgotten: %+v", v.Retention)
+		}
 	})
 }
