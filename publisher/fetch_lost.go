@@ -14,6 +14,15 @@ type losses struct {
 	mu    sync.Mutex
 	names []string // the first maxNamed
 	count int
+	run   lostRun // the latest
+}
+
+// lostRun is a range of tasks whose results are lost. It counts as one loss.
+type lostRun struct {
+	level      uint8
+	from, next uint64
+	count      int // of losses, including this one
+	hedge      string
 }
 
 const maxNamed = 20
@@ -30,6 +39,29 @@ func (l *losses) skip(err error, format string, args ...any) error {
 		l.names = append(l.names, fmt.Sprintf(format, args...))
 	}
 	return nil
+}
+
+// skipResults is like skip for the results of a range of tasks, of which only the first was tried. It joins adjacent
+// ranges. No download may be running.
+func (l *losses) skipResults(err error, level uint8, from, next uint64) error {
+	if !protocol.HasCode(err, protocol.CodeDamaged) {
+		return err
+	}
+	r := &l.run
+	if l.count > 0 && r.count == l.count && r.level == level && r.next == from {
+		l.count--
+		l.names = l.names[:min(l.count, maxNamed)]
+	} else {
+		*r = lostRun{level: level, from: from, count: l.count + 1}
+	}
+	r.next = next
+	if next == r.from+1 {
+		return l.skip(err, "the result of task %d%s", from, ofLevel(level))
+	}
+	if next > from+1 {
+		r.hedge = "probably "
+	}
+	return l.skip(err, "%sthe results of tasks %d to %d%s", r.hedge, r.from, next-1, ofLevel(level))
 }
 
 // err returns the error that names the losses, or nil if there are none. No download may be running.
@@ -56,9 +88,9 @@ func (f *fetcher) salvage(ctx context.Context, level uint8, from, next uint64) (
 		if err == nil {
 			page.Results = append(page.Results, one.Results...)
 		} else if i == from+hopeless && len(page.Results) == 0 {
-			return page, f.lost.skip(err, "probably the results of tasks %d to %d%s", i, next-1, ofLevel(level))
+			return page, f.lost.skipResults(err, level, i, next)
 		}
-		if err := f.lost.skip(err, "the result of task %d%s", i, ofLevel(level)); err != nil {
+		if err := f.lost.skipResults(err, level, i, i+1); err != nil {
 			return page, err
 		}
 	}
