@@ -36,7 +36,7 @@ func (c *RestoreCommand) Run(a *terminal.Terminal) error {
 		return terminal.Usagef("--name: %w", err)
 	}
 	if _, err := os.Stat(c.File); errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("backup %s does not exist", c.File)
+		return fmt.Errorf("backup %s does not exist; give the path of a file that 'sheaf operator backup' wrote, or of a stopped coordinator's data directory", c.File)
 	}
 	bucket, err := c.S3.Resolve(a.Context)
 	if err != nil {
