@@ -299,6 +299,9 @@ func (c *Coordinator) serveStorage(w http.ResponseWriter, r *http.Request) {
 		}
 		v.Lost = append(v.Lost, l)
 	}
+	if len(v.Lost) == 0 && v.Collect.Failed == collect.Spared { // the loss has ended since that round
+		v.Collect.Failed = ""
+	}
 	answer.SendJSON(w, http.StatusOK, v)
 }
 

@@ -43,6 +43,9 @@ type live struct {
 	lost            error // why some unknown blobs are spared
 }
 
+// Spared is what a round reports if a lost blob has kept it from deleting others.
+const Spared = "some unused files were kept, because a lost file may refer to them; run 'sheaf operator repair', or forget the damaged job"
+
 // spare handles the error of reading a blob that names others in an area. If that blob is lost, all that is known about
 // the others is the range of their sizes, so every blob in that range is kept for the repair.
 func (l *live) spare(area *set, sizes sizeRange, err error) error {
@@ -52,8 +55,7 @@ func (l *live) spare(area *set, sizes sizeRange, err error) error {
 	if !slices.Contains(area.spared, sizes) {
 		area.spared = append(area.spared, sizes)
 	}
-	l.lost = protocol.Refuse(protocol.CodeDamaged,
-		"some unused files were kept, because a lost file may refer to them; run 'sheaf operator repair', or forget the damaged job")
+	l.lost = protocol.Refuse(protocol.CodeDamaged, Spared)
 	return nil
 }
 

@@ -65,8 +65,8 @@ func sayStorage(a *app, v *protocol.StorageView) {
 	if v.Bucket != "" {
 		a.Say("Blobs are stored in the bucket %s; the figures below are for the local disk.", v.Bucket)
 	}
-	a.Say("Programs, inputs, sheaves: %s%s", blobsText(v.Public.Bytes, v.Public.Blobs), quotaText(v.Public.Quota))
-	a.Say("Outputs:                   %s%s", blobsText(v.Outputs.Bytes, v.Outputs.Blobs), quotaText(v.Outputs.Quota))
+	a.Say("Programs, inputs, sheaves: %s%s", blobsText(v.Public.Bytes, v.Public.Blobs), quotaText(v.Public.Quota, ""))
+	a.Say("Outputs:                   %s%s", blobsText(v.Outputs.Bytes, v.Outputs.Blobs), quotaText(v.Outputs.Quota, " each for small and large outputs"))
 	k := v.Scrub
 	a.Say("Checked for damage:        %s, at %s a second; the routine scan has come across %d damaged, %d of them repaired", blobsText(k.Bytes, k.Blobs), quantity.BytesText(k.Pace), k.Damaged, k.Repaired)
 	if len(v.Lost) > 0 {
@@ -92,9 +92,9 @@ func blobsText(bytes, blobs int64) string {
 	return quantity.BytesText(bytes) + " in " + terminal.Plural(blobs, "blob")
 }
 
-func quotaText(quota int64) string {
+func quotaText(quota int64, scope string) string {
 	if quota == 0 {
 		return ""
 	}
-	return ", of a quota of " + quantity.BytesText(quota)
+	return ", of a quota of " + quantity.BytesText(quota) + scope
 }
