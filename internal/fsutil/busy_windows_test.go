@@ -99,3 +99,13 @@ func TestANewFileWaitsForItsScan(t *testing.T) {
 		}
 	})
 }
+
+func TestSyncDirWaitsForABusyDirectory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		time.AfterFunc(time.Second, wine.Scan(t, dir, wine.ShareReading))
+		if err := fsutil.SyncDir(dir); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -82,7 +82,7 @@ func fill(f *os.File, data []byte, perm fs.FileMode) error {
 // SyncDir puts the names in a directory onto the disk: what was created, renamed or removed in it stays so after a
 // power cut. Windows file systems that offer no such call are left to their own journal.
 func SyncDir(path string) error {
-	if err := syncDir(path); err != nil {
+	if err := RetryIfBusy(func() error { return syncDir(path) }); err != nil {
 		return fmt.Errorf("sync directory %s: %w", path, err)
 	}
 	return nil
