@@ -177,7 +177,7 @@ func (f *fetcher) run(ctx context.Context) error {
 		}
 		m.Levels, tallies[level] = append(m.Levels, *l), t
 	}
-	if f.lost.count == 0 { // otherwise results may be missing, and the fetch will not finish
+	if f.lost.none() { // otherwise results may be missing, and the fetch will not finish
 		if err := f.checkRoots(m); err != nil {
 			return err
 		}

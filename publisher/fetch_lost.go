@@ -14,15 +14,25 @@ type losses struct {
 	mu    sync.Mutex
 	names []string // the first maxNamed
 	count int
-	run   lostRun // the latest
+	run   lostRun // may still grow, so it is not counted yet
 }
 
 // lostRun is a range of tasks whose results are lost. It counts as one loss.
 type lostRun struct {
 	level      uint8
 	from, next uint64
-	count      int // of losses, including this one
-	hedge      string
+	guessed    bool // some of the tasks were not tried
+}
+
+func (r lostRun) String() string {
+	if r.next == r.from+1 {
+		return fmt.Sprintf("the result of task %d%s", r.from, ofLevel(r.level))
+	}
+	text := fmt.Sprintf("the results of tasks %d to %d%s", r.from, r.next-1, ofLevel(r.level))
+	if r.guessed {
+		return "probably " + text
+	}
+	return text
 }
 
 const maxNamed = 20
@@ -32,40 +42,47 @@ func (l *losses) skip(err error, format string, args ...any) error {
 	if !protocol.HasCode(err, protocol.CodeDamaged) {
 		return err
 	}
+	l.add(fmt.Sprintf(format, args...))
+	return nil
+}
+
+func (l *losses) add(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.count++
 	if l.count <= maxNamed {
-		l.names = append(l.names, fmt.Sprintf(format, args...))
+		l.names = append(l.names, name)
 	}
-	return nil
 }
 
 // skipResults is like skip for the results of a range of tasks, of which only the first was tried. It joins adjacent
-// ranges. No download may be running.
+// ranges. Only one goroutine may call it.
 func (l *losses) skipResults(err error, level uint8, from, next uint64) error {
 	if !protocol.HasCode(err, protocol.CodeDamaged) {
 		return err
 	}
-	r := &l.run
-	if l.count > 0 && r.count == l.count && r.level == level && r.next == from {
-		l.count--
-		l.names = l.names[:min(l.count, maxNamed)]
-	} else {
-		*r = lostRun{level: level, from: from, count: l.count + 1}
+	if l.run.level != level || l.run.next != from {
+		l.endRun()
+		l.run = lostRun{level: level, from: from}
 	}
-	r.next = next
-	if next == r.from+1 {
-		return l.skip(err, "the result of task %d%s", from, ofLevel(level))
-	}
-	if next > from+1 {
-		r.hedge = "probably "
-	}
-	return l.skip(err, "%sthe results of tasks %d to %d%s", r.hedge, r.from, next-1, ofLevel(level))
+	l.run.next = next
+	l.run.guessed = l.run.guessed || next > from+1
+	return nil
 }
+
+func (l *losses) endRun() {
+	if l.run.next > l.run.from {
+		l.add(l.run.String())
+	}
+	l.run = lostRun{}
+}
+
+// none reports whether nothing has been skipped. No download may be running.
+func (l *losses) none() bool { return l.count == 0 && l.run == lostRun{} }
 
 // err returns the error that names the losses, or nil if there are none. No download may be running.
 func (l *losses) err() error {
+	l.endRun()
 	if l.count == 0 {
 		return nil
 	}

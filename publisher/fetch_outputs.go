@@ -50,7 +50,7 @@ func (f *fetcher) outputs(ctx context.Context, o outputs, t *tally) error {
 	if e := g.Wait(); e != nil {
 		return e // the first fault; err is at most the end that it put to the loop
 	}
-	if err != nil || all.file == nil || f.lost.count > 0 {
+	if err != nil || all.file == nil || !f.lost.none() {
 		return err
 	}
 	err = cmp.Or(all.file.Sync(), all.file.Close())
