@@ -230,7 +230,7 @@ func (d *Disk) View(ctx context.Context) (protocol.StorageView, error) {
 	small := d.Outputs.small.Usage()
 	v.Free = free
 	v.Public = protocol.UsageView(public)
-	v.Outputs = protocol.UsageView{Blobs: outputs.Blobs + small.Blobs, Bytes: outputs.Bytes + small.Bytes, Quota: d.cfg.Quota}
+	v.Outputs = protocol.UsageView{Blobs: outputs.Blobs + small.Blobs, Bytes: outputs.Bytes + small.Bytes, Quota: outputs.Quota + small.Quota}
 	if d.Bucket != nil {
 		v.Bucket = d.cfg.Bucket.Name()
 	}

@@ -66,7 +66,7 @@ func sayStorage(a *app, v *protocol.StorageView) {
 		a.Say("Blobs are stored in the bucket %s; the figures below are for the local disk.", v.Bucket)
 	}
 	a.Say("Programs, inputs, sheaves: %s%s", blobsText(v.Public.Bytes, v.Public.Blobs), quotaText(v.Public.Quota, ""))
-	a.Say("Outputs:                   %s%s", blobsText(v.Outputs.Bytes, v.Outputs.Blobs), quotaText(v.Outputs.Quota, " each for small and large outputs"))
+	a.Say("Outputs:                   %s%s", blobsText(v.Outputs.Bytes, v.Outputs.Blobs), quotaText(v.Outputs.Quota, " (half for small outputs, half for large ones)"))
 	k := v.Scrub
 	a.Say("Checked for damage:        %s, at %s a second; the routine scan has come across %d damaged, %d of them repaired", blobsText(k.Bytes, k.Blobs), quantity.BytesText(k.Pace), k.Damaged, k.Repaired)
 	if len(v.Lost) > 0 {
