@@ -2,7 +2,7 @@
 # A real release, and every way to install Sheaf.
 
 check short installing "$PYTHON $AGENT" deploy examples .go-version go:addons/desktop/update go:cmd/sheaf-{gpu,tray} go:addons/site/sheaf-tab internal/{licenses,matrix} \
-  addons/{gpu,site/tab} lab/{kernels,demo} publisher/numeric addons/site/give.go go:addons/site/web
+  addons/{gpu,manual,site/tab} lab/{kernels,demo} publisher/numeric addons/site/give.go go:addons/site/web
 installing() {
   uses sed -n '/^\x60\x60\x60[a-z]/,/^\x60/p' README.md # its blocks of code
   step "a release for all systems; the README's sweep after each way to install"

@@ -24,7 +24,7 @@ products() {
   tests -run TestProductsHave ./internal/sandbox -args -arm64 -long -products 100000
 }
 
-check long lines --alone lab/lines ':(glob)coordinator/*.go' coordinator/{blobs,consensus,uplink,peers,uploads} go:internal/remote
+check long lines --alone lab/lines ':(glob)coordinator/*.go' coordinator/{blobs,consensus,uplink,peers,uploads} addons/monitoring/exporter go:internal/remote
 lines() {
   step "clusters on slow, long and lossy lines"
   need iproute2

@@ -17,6 +17,7 @@ import (
 )
 
 func TestProgressEndsWhenAMemberVotes(t *testing.T) {
+	t.Setenv("XDG_DATA_HOME", t.TempDir())
 	var votes atomic.Bool
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		member := protocol.MemberView{Node: "n2", Role: protocol.RoleJoining, Copied: 7, Waits: "it is copying"}

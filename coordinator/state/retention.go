@@ -156,7 +156,7 @@ func (x *Needs) ofJob(n task.JobNumber) task.JobID {
 	return x.reader(n)
 }
 
-// KeptOnlyForErrata reports whether a job would be forgotten now, but for the search for errata.
+// KeptOnlyForErrata reports whether a job would be forgotten now if it were not being searched for errata.
 func (s *State) KeptOnlyForErrata(job task.JobNumber, now task.Millis) bool {
 	needs := s.Needs()
 	read := func(n task.JobNumber) bool { return !needs.reader(n).IsZero() }

@@ -99,7 +99,7 @@ func control(dir, file, text string) error {
 	return nil
 }
 
-// subgroup implements Add. limits maps the names of control files to their values.
+// subgroup implements Add. limits maps the names of control files to their values. A nil Group imposes no limits.
 func (g *Group) subgroup(limits map[string]string) (enter func(*exec.Cmd), leave func(), err error) {
 	if g == nil {
 		return func(*exec.Cmd) {}, func() {}, nil
