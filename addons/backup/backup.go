@@ -2,7 +2,11 @@ package backup
 
 import (
 	"os"
+	"path/filepath"
+	"strings"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
@@ -13,15 +17,20 @@ import (
 
 // Command is sheaf operator backup.
 type Command struct {
-	To   string `arg:"" name:"file" help:"File for the backup. If you specify a directory, the file is created there and named after the cluster and the time." placeholder:"FILE|DIR" type:"path"`
+	To   string `arg:"" name:"file" help:"File for the backup. If you specify a directory, the file is created there and named after the cluster and the time." placeholder:"FILE|DIR"`
 	Keep uint   `help:"Keep this many of the cluster's backups in the directory, and delete older ones once the new one is checked. Default: keep all." placeholder:"N"`
 	operate.Flags
 }
 
 func (c *Command) Run(a *terminal.Terminal) error {
 	terminal.OutliveReaders()
+	wantsDir := strings.HasSuffix(filepath.ToSlash(c.To), "/")
+	c.To = kong.ExpandPath(c.To) // drops that slash
 	if c.Keep > 0 && !fsutil.IsDir(c.To) {
 		return terminal.Usagef("--keep needs a directory, but %s is not one; create it first", c.To)
+	}
+	if wantsDir && !fsutil.IsDir(c.To) {
+		return terminal.Usagef("there is no directory %s; create it first", c.To)
 	}
 	s, err := c.Operator(a)
 	if err != nil {

@@ -58,13 +58,15 @@ func (c *FsckCommand) Run(a *terminal.Terminal) error {
 		a.Say("  not checked   the contents of %s: programs, inputs, packs and large results", r.Bucket)
 	}
 	if r.Missing > 0 {
-		a.Say("  not here      at least %s that the state needs, such as %s: another coordinator must have them", terminal.Plural(r.Missing, "blob"), r.Example)
+		a.Say("  not here      at least %s that the state needs, such as %s", terminal.Plural(r.Missing, "blob"), r.Example)
 	}
 	for _, d := range r.Damage {
 		a.Say("DAMAGED  %s", d)
 	}
 	if !ok {
 		a.Say("Problems: %d.", len(r.Damage))
+		a.Say("To mend damaged or missing blobs, start the node, take a backup (which reads them all), and run 'sheaf operator repair'.")
+		a.Say("If the node does not start, replace it or restore a backup.")
 		return terminal.Told(terminal.ExitInvalid)
 	}
 	verdict := "All is well"

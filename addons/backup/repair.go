@@ -30,6 +30,7 @@ func (c *RepairCommand) Run(a *terminal.Terminal, s *admin.Client) error {
 	a.Print(report)
 	if len(report.Lost) == 0 {
 		a.Say("Repaired %s. No other losses are known.", terminal.Plural(len(report.Repaired), "stored file"))
+		a.Say("Damage is noticed only when a file is read. To read them all now, take a backup.")
 		return nil
 	}
 	for _, f := range report.Lost {

@@ -160,7 +160,7 @@ func (f *checkup) blobs(ctx context.Context, in consensus.Inspection) error {
 		f.Example = missing.Lines()[0]
 	}
 	if f.Missing > 0 && members < 2 {
-		f.note(fmt.Errorf("%d blobs that the state needs are missing, and there is no other coordinator to fetch them from; for example, %s", f.Missing, f.Example))
+		f.note(fmt.Errorf("blobs that the state needs are missing, and there is no other coordinator to fetch them from; for example, %s", f.Example))
 	}
 	return errors.Join(small.Close(), public.Close(), large.Close())
 }
