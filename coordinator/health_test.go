@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -17,6 +18,11 @@ func password(token string) string {
 
 func TestDetailsAreForTheOperator(t *testing.T) {
 	c := startNode(t, t.TempDir())
+	// A node can lead before its first poll of the members has ended, and has no details to show until then.
+	polled := func() bool { return strings.Contains(ask(c, "/health", here).Body.String(), "<dt>Disk") }
+	for deadline := time.Now().Add(time.Minute); !polled() && time.Now().Before(deadline); {
+		time.Sleep(20 * time.Millisecond)
+	}
 	for _, k := range []struct {
 		name, path, from string
 		header           []string
