@@ -166,18 +166,7 @@ func (s *session) tell(t translation) {
 
 // instrument checks a publisher's module and makes of it the one that counts its work.
 func instrument(module []byte, meter uint16, l task.Limits) ([]byte, error) {
-	by := wasm.Rewrite
-	if inBrowser {
-		by = wasm.RewriteInterruptible
-	}
-	return rewrite(module, meter, l, func(b []byte) ([]byte, error) { return by(b, meter) })
-}
-
-func rewrite(module []byte, meter uint16, l task.Limits, by func([]byte) ([]byte, error)) ([]byte, error) {
-	_, err := wasm.Check(module, wasm.Rules{MaxBytes: wasm.SizeLimit(meter), MaxPages: uint32(l.Memory / task.WasmPage)})
-	if err == nil {
-		module, err = by(module)
-	}
+	module, err := wasm.Instrument(module, rulesFor(meter, l), meter, inBrowser)
 	switch {
 	case errors.Is(err, wasm.ErrMeter):
 		return nil, fmt.Errorf("%w: %w", ErrMeter, err)
@@ -185,6 +174,10 @@ func rewrite(module []byte, meter uint16, l task.Limits, by func([]byte) ([]byte
 		return nil, fmt.Errorf("%w: %w", ErrBadProgram, err)
 	}
 	return module, nil
+}
+
+func rulesFor(meter uint16, l task.Limits) wasm.Rules {
+	return wasm.Rules{MaxBytes: wasm.SizeLimit(meter), MaxPages: uint32(l.Memory / task.WasmPage)}
 }
 
 // unmeteredChildMain is ChildMain without a meter, to measure its cost. Only time stops such a program. No request can
@@ -198,7 +191,10 @@ func unmetered(r *order) (translation, error) {
 	if r.cached() {
 		return translation{}, badRequest("an unmetered program cannot be cached")
 	}
-	module, err := rewrite(r.Module, r.Meter, r.Limits, wasm.Unmetered)
+	if _, err := wasm.Check(r.Module, rulesFor(r.Meter, r.Limits)); err != nil {
+		return translation{}, fmt.Errorf("%w: %w", ErrBadProgram, err)
+	}
+	module, err := wasm.Unmetered(r.Module)
 	return translation{module: module}, err
 }
 

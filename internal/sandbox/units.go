@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -119,6 +120,9 @@ func (r *run) unitCode(ctx context.Context, unit []byte) (code []byte, err error
 
 // compileUnit is all that the fresh child does.
 func (s *session) compileUnit() error {
+	if len(s.Module) <= 2*partSizes.Unit {
+		debug.SetGCPercent(-1) // this process will end before its garbage matters
+	}
 	p := &program{translation: translation{module: s.Module}, wanted: true, limits: s.Limits}
 	err := p.compile(context.Background(), s.engine)
 	if err != nil {

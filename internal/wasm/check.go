@@ -51,13 +51,21 @@ func SizeLimit(meter uint16) int {
 // Errors wrap ErrNotWasm, ErrInvalid, ErrUnsupported, ErrImport, ErrExport or ErrTooLarge, and say what the program's
 // author can change.
 func Check(module []byte, rules Rules) (Info, error) {
-	if len(module) > rules.MaxBytes {
-		return Info{}, tooLarge("it is %d bytes, but the limit is %d bytes: build with -Os or --strip-all, and move data into input files",
-			len(module), rules.MaxBytes)
-	}
-	m, err := read(module)
+	m, err := check(module, rules)
 	if err != nil {
 		return Info{}, err
+	}
+	return m.info(), nil
+}
+
+func check(b []byte, rules Rules) (*module, error) {
+	if len(b) > rules.MaxBytes {
+		return nil, tooLarge("it is %d bytes, but the limit is %d bytes: build with -Os or --strip-all, and move data into input files",
+			len(b), rules.MaxBytes)
+	}
+	m, err := read(b)
+	if err != nil {
+		return nil, err
 	}
 	for _, check := range []func() error{
 		m.checkLinked, m.checkImports, m.checkExports, m.checkMeterable,
@@ -67,10 +75,10 @@ func Check(module []byte, rules Rules) (Info, error) {
 		m.checkSaved, m.checkLargeCode,
 	} {
 		if err := check(); err != nil {
-			return Info{}, err
+			return nil, err
 		}
 	}
-	return m.info(), nil
+	return m, nil
 }
 
 // export is the export with a name, or nil.

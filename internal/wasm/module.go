@@ -189,6 +189,7 @@ type module struct {
 	codeBytes int
 	grown     [maxTables]bool // tables that code grows, once it was validated
 	changes   bool            // code holds a lasting instruction, once it was validated
+	whole     bool            // code holds an indivisible instruction, once it was validated
 
 	importedFunctions, importedGlobals int
 }

@@ -295,16 +295,19 @@ type shape struct {
 	pushes []ValueType
 }
 
-// shape looks an opcode up; unknown ones have immUnknown.
-func (op opcode) shape() *shape {
-	switch op >> 8 {
-	case 0:
-		return &shapes.plain[op]
-	case prefixBulk:
-		return &shapes.bulk[op&0xff]
+// opcodeRows is the length of a table with a row for every opcode: the plain ones, then those of each prefix.
+const opcodeRows = 3 << 8
+
+// row returns the opcode's place in such a table.
+func (op opcode) row() int {
+	if op > 0xff {
+		return int(op - (prefixBulk-1)<<8)
 	}
-	return &shapes.vector[op&0xff]
+	return int(op)
 }
+
+// shape looks an opcode up; unknown ones have immUnknown.
+func (op opcode) shape() *shape { return &shapes[op.row()] }
 
 // instructions describes all of them, as its first lines say.
 //
@@ -313,11 +316,8 @@ var instructions string
 
 var shapes = readShapes(instructions)
 
-type shapeTable struct{ plain, bulk, vector [256]shape }
-
-func readShapes(text string) *shapeTable {
-	t := new(shapeTable)
-	var table *[256]shape
+func readShapes(text string) (table [opcodeRows]shape) {
+	var prefix opcode
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
 		fields := strings.Fields(line)
@@ -325,7 +325,7 @@ func readShapes(text string) *shapeTable {
 		case len(fields) == 0:
 			continue
 		case len(fields) == 1:
-			table = map[string]*[256]shape{"[plain]": &t.plain, "[0xfc]": &t.bulk, "[0xfd]": &t.vector}[fields[0]]
+			prefix = map[string]opcode{"[plain]": 0, "[0xfc]": prefixBulk, "[0xfd]": prefixVector}[fields[0]]
 			continue
 		}
 		number := func(s string) uint8 {
@@ -349,11 +349,11 @@ func readShapes(text string) *shapeTable {
 		if !several {
 			to = from
 		}
-		for op := int(number(from)); op <= int(number(to)); op++ {
-			table[op] = s
+		for op := opcode(number(from)); op <= opcode(number(to)); op++ {
+			table[(prefix<<8 | op).row()] = s
 		}
 	}
-	return t
+	return table
 }
 
 // immediates are the names of immNone and those behind it.

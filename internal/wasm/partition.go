@@ -70,13 +70,15 @@ func Partition(module []byte, profile Profile, sizes PartSizes) (core []byte, un
 	return p.core(), p.units(), nil
 }
 
-// checkLargeCode refuses more code than a volunteer can compile at once, unless Partition can split it.
+// checkLargeCode refuses more code than a volunteer can compile at once, unless Partition can split it. The code must
+// have been validated.
 func (m *module) checkLargeCode() error {
 	if m.codeBytes <= MaxBytes {
 		return nil
 	}
 	info := m.info()
-	if m.plan(nil, PartSizes{Unit: MaxBytes}) == nil || len(m.globals) > maxSharedGlobals/2 || info.Checkpoints() && !info.Steps {
+	divisible := m.divisible() && !m.whole && (&partition{m: m}).readTable()
+	if !divisible || len(m.globals) > maxSharedGlobals/2 || info.Checkpoints() && !info.Steps {
 		return tooLarge("it has over %d MiB of code, which volunteers cannot compile in parts: that needs one fixed table, at most %d globals, "+
 			"and no references, passive data or calls to %s", MaxBytes>>20, maxSharedGlobals/2, CheckpointedImport)
 	}
@@ -109,6 +111,11 @@ func (m *module) divisible() bool {
 		!slices.ContainsFunc(m.bodies, func(b body) bool {
 			return slices.ContainsFunc(b.locals, func(g localGroup) bool { return g.typ.reference() })
 		})
+}
+
+// indivisible reports whether an instruction could observe the stubs, or names a segment.
+func (op opcode) indivisible() bool {
+	return op.lasting() || op == opMemoryInit || op == opTableGet || op == opRefFunc || op == opRefNull
 }
 
 // partition is the plan for Partition. Part 0 is the core, which also owns the imported functions.
@@ -193,11 +200,12 @@ func (p *partition) findUses() bool {
 	crossed := make([]bool, len(m.functions))
 	var in instruction
 	for i := range m.bodies {
-		for r := m.bodies[i].reader(m.bytes); r.more(); {
+		r := m.bodies[i].reader(m.bytes)
+		for r.more() {
 			at := uint32(r.at)
 			in.decode(&r)
 			switch {
-			case in.op.lasting(), in.op == opMemoryInit, in.op == opTableGet, in.op == opRefFunc, in.op == opRefNull:
+			case in.op.indivisible():
 				return false
 			case in.op == opCall:
 				crossed[in.index] = crossed[in.index] || p.owner[in.index] != p.owner[m.importedFunctions+i]

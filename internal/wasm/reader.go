@@ -277,5 +277,6 @@ func clip(s string) string {
 	return s
 }
 
-// reader returns a reader for the function's instructions.
+// reader returns a reader for the function's instructions. Declare it before a loop, not in the loop's header, where
+// each round would copy it at a greater cost than decoding an instruction.
 func (b *body) reader(module []byte) reader { return reader{module: module, at: b.from, end: b.to} }

@@ -2,6 +2,7 @@ package wasm
 
 import (
 	"fmt"
+	"slices"
 )
 
 // The versions of the meter. A program gets the oldest one that counts all it does (Info.Meter), so that as many clients
@@ -43,13 +44,7 @@ const maxRewritten = 128 << 20
 // The module must be valid, and Rewrite checks that it is; but what its host has to provide is for Check to say. Errors
 // wrap ErrMeter, ErrNotWasm, ErrInvalid, ErrUnsupported, ErrTooLarge, ErrImport when the version is too old for the
 // module, or ErrExport when the module already exports a name of the meter.
-func Rewrite(module []byte, version uint16) ([]byte, error) { return rewrite(module, version, false) }
-
-func rewrite(module []byte, version uint16, interruptible bool) ([]byte, error) {
-	meter, err := findMeter(version)
-	if err != nil {
-		return nil, err
-	}
+func Rewrite(module []byte, version uint16) ([]byte, error) {
 	m, err := read(module)
 	if err != nil {
 		return nil, err
@@ -57,14 +52,23 @@ func rewrite(module []byte, version uint16, interruptible bool) ([]byte, error) 
 	if err := m.checkMeterable(); err != nil {
 		return nil, err
 	}
-	if need := meterFor(m.imports); Multiplies(need) && !Multiplies(version) {
-		return nil, fmt.Errorf("%w: it imports matrix products, which version %d of the meter does not count; publish the program with meter version %d",
-			ErrImport, version, MeterUnder(meter.contract, need))
-	}
 	if err := m.validateCode(); err != nil {
 		return nil, err
 	}
-	return m.rewrite(meter, interruptible)
+	return m.rewrite(version, false)
+}
+
+// Instrument is Check followed by Rewrite, but validates the code only once.
+//
+// An interruptible module suits a host that cannot reach a program from outside, such as a browser. That host sets
+// LimitExport a little ahead of the count, and so gets a turn every few milliseconds (see HooksExport). The program is
+// counted and ended exactly as Rewrite's is, but its bytes may change between releases.
+func Instrument(module []byte, rules Rules, version uint16, interruptible bool) ([]byte, error) {
+	m, err := check(module, rules)
+	if err != nil {
+		return nil, err
+	}
+	return m.rewrite(version, interruptible)
 }
 
 func findMeter(version uint16) (*meter, error) {
@@ -94,8 +98,16 @@ func (m *module) checkMeterable() error {
 	return nil
 }
 
-// rewrite copies a module by sections. The meter's globals come last, so that no index changes.
-func (m *module) rewrite(meter *meter, interruptible bool) ([]byte, error) {
+// rewrite copies a validated module by sections. The meter's globals come last, so that no index changes.
+func (m *module) rewrite(version uint16, interruptible bool) ([]byte, error) {
+	meter, err := findMeter(version)
+	if err != nil {
+		return nil, err
+	}
+	if need := meterFor(m.imports); Multiplies(need) && !Multiplies(version) {
+		return nil, fmt.Errorf("%w: it imports matrix products, which version %d of the meter does not count; publish the program with meter version %d",
+			ErrImport, version, MeterUnder(meter.contract, need))
+	}
 	fixes, roles := m.trace(meter)
 	w := &functionWriter{m: m, meter: meter, roles: roles, interruptible: interruptible}
 	code, err := w.writeCode(fixes)
@@ -195,14 +207,17 @@ type weightRow struct {
 
 // weigh gives the weight of an instruction, 1 if it is not listed. Weights follow the time that BenchmarkWeights
 // measures: 1 is about adding two integers, or 0.2 ns on a fast processor.
-func weigh(op opcode) int64 {
+func weigh(op opcode) int64 { return weightTable[op.row()] }
+
+var weightTable = func() []int64 {
+	table := slices.Repeat([]int64{1}, opcodeRows)
 	for _, r := range weights {
-		if op >= r.from && op <= r.to {
-			return r.weight
+		for op := r.from; op <= r.to; op++ {
+			table[op.row()] = r.weight
 		}
 	}
-	return 1
-}
+	return table
+}()
 
 var weights = [...]weightRow{
 	{opUnreachable, opLoop, 0}, // structure, for which no machine code is made

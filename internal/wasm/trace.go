@@ -88,7 +88,8 @@ func (t *tracer) function(i int) {
 		t.begin(&function, b)
 		t.effort += b.to - b.from
 		var in instruction
-		for r := b.reader(t.m.bytes); r.at < r.end && !t.exhausted(); t.at++ {
+		r := b.reader(t.m.bytes)
+		for ; r.at < r.end && !t.exhausted(); t.at++ {
 			in.decode(&r)
 			if !t.dead.skips(in.op) {
 				t.step(&in)

@@ -63,7 +63,9 @@ func (v *validator) function(i int) error {
 		v.in.decode(&v.r)
 		if v.r.err == nil {
 			v.step()
-			v.m.changes = v.m.changes || v.in.op.lasting()
+			if v.in.op.indivisible() {
+				v.m.whole, v.m.changes = true, v.m.changes || v.in.op.lasting()
+			}
 		}
 		if v.r.err == nil && v.visit != nil {
 			v.visit(v.m.bytes[from:v.r.at])

@@ -18,7 +18,7 @@ type functionWriter struct {
 	meter *meter
 	roles []role
 
-	interruptible bool  // see RewriteInterruptible
+	interruptible bool  // see Instrument
 	ticks         []int // of this function: where they stand in out
 	hints         hints
 
@@ -115,7 +115,8 @@ func (w *functionWriter) function(i int, fixes []fix) {
 	w.takeFrame()
 	w.keepConstants()
 	var in instruction
-	for r := b.reader(w.m.bytes); r.at < r.end; w.at++ {
+	r := b.reader(w.m.bytes)
+	for ; r.at < r.end; w.at++ {
 		in.decode(&r)
 		switch {
 		case w.dead.skips(in.op):
