@@ -36,6 +36,7 @@ type Facts struct {
 	Names     string   // all names in the code, in lower case
 
 	Native        bool // it may need more than its imports show, or compute differently in WebAssembly
+	Foreign       bool // it runs other programs or machine code, which is impossible in WebAssembly
 	UsesParent    bool // it seems to name a directory above its own, or above the current one
 	ChangesPath   bool // it may change where Python looks for modules
 	UsesPath      bool // it mentions sys.path

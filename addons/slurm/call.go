@@ -1,10 +1,12 @@
 package slurm
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -44,6 +46,8 @@ var (
 	// wrappers run a command without changing what it computes.
 	wrappers    = strings.Fields("time timeout nice ionice nohup stdbuf unbuffer taskset numactl xvfb-run")
 	copyOptions = strings.Fields("--ntasks --ntasks-per-node --tasks-per-node --nodes")
+	// rankWords appear in programs that find out which of srun's copies they are.
+	rankWords = strings.Fields("PROCID LOCALID NODEID RANK mpi MPI distributed lightning horovod")
 	// commandOptions are the options of srun that change the command.
 	commandOptions = strings.Fields("--chdir --input --multi-prog --*prolog --ntasks-per-[^n]*")
 	// valuedOptions may have their value in the next word. That of any other is refused as a command.
@@ -142,7 +146,7 @@ func skip(words []string, flags ...string) []string {
 	return words
 }
 
-// srun returns the command that srun starts, provided that it starts a single copy.
+// srun returns the command that srun starts, and records if it starts several copies.
 func (s *shell) srun(words []string) ([]string, error) {
 	given := map[string]string{}
 	for len(words) > 0 && strings.HasPrefix(words[0], "-") {
@@ -161,7 +165,8 @@ func (s *shell) srun(words []string) ([]string, error) {
 		case copies == "1" && name == "--ntasks":
 			return words, nil
 		case copies != "1" && copies != "":
-			return nil, fmt.Errorf("with %s=%s, srun starts several copies of the program; if one is enough, remove srun", name, show(copies))
+			s.copies = lineError{fmt.Errorf("with %s=%s, srun starts several copies of the program", name, show(copies)), s.line}
+			return words, nil
 		}
 	}
 	return words, nil
@@ -218,4 +223,21 @@ func (s *shell) addImportDirs(list string) {
 		s.report(errors.New("PYTHONPATH differs between tasks or programs; import those that share a value separately, or change sys.path in the program"))
 	}
 	s.importDirs = append(s.importDirs, dirs[n:]...)
+}
+
+// checkCopies runs one of srun's copies in place of all, unless they can tell each other apart.
+func (t *translator) checkCopies(programs []program) {
+	if t.copies.error == nil {
+		return
+	}
+	for _, p := range programs {
+		if p.Unread != nil || p.file == "" || slices.ContainsFunc(slices.Collect(maps.Values(p.Files)), usesRank) {
+			t.obstacles.addf(t.copies.line, "%v, which may share the work; if one is enough, remove srun", t.copies)
+		}
+	}
+	t.notes.addf(t.copies.line, "%v, but a task runs only one, because the program does not ask for its rank", t.copies)
+}
+
+func usesRank(source []byte) bool {
+	return slices.ContainsFunc(rankWords, func(word string) bool { return bytes.Contains(source, []byte(word)) })
 }

@@ -28,6 +28,7 @@ func (t *translator) describe(ctx context.Context, m *Import, calls []call) {
 	first := calls[0]
 	t.findRequirements(first.program)
 	programs := t.readPrograms(ctx, calls)
+	t.checkCopies(programs)
 	if len(t.obstacles) > 0 {
 		return
 	}
@@ -49,7 +50,7 @@ func (t *translator) describe(ctx context.Context, m *Import, calls []call) {
 		t.followPaths(ctx, m, &programs[i], calls)
 		names = append(names, strings.Join(p.words(p.program), " "))
 	}
-	t.inferRequirements(first.program)
+	t.inferRequirements(ctx, first.program)
 	m.Program, m.software = strings.Join(names, ", "), t.software
 	t.noteInputs(m)
 	dirs := m.dirs

@@ -75,7 +75,7 @@ func (t *translator) readProgram(ctx context.Context, c call) (p program, err er
 		p.file = path.Join(p.home, name)
 	}
 	switch {
-	case c.module && name == "" && t.software.file == "" && len(t.software.packages) == 0:
+	case c.module && name == "" && !t.software.given():
 		return p, fmt.Errorf("the module %s was not found; import the script from the directory in which you run sbatch, or install the module with pip in the script", show(c.program))
 	case c.module && name == "": // it comes from the requirements
 		top, _, _ := strings.Cut(c.program, ".")
@@ -139,7 +139,7 @@ func (t *translator) useLauncher(m *Import, programs []program, calls []call) (l
 			t.reach(m, file)
 		}
 		warnings := p.Warnings.WebAssembly // running the job cannot give them, because it reads only the launcher
-		if t.software.file != "" || len(t.software.packages) > 0 {
+		if t.software.given() {
 			warnings = append(pins.Warnings(p.Script, nil), p.Warnings.Native...)
 		}
 		for _, warning := range warnings {

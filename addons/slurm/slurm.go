@@ -113,6 +113,7 @@ type translator struct {
 	importDirs []string          // from PYTHONPATH, relative to Dir
 	project    string            // the absolute path below which files may become inputs
 	omitted    map[string]bool   // paths that tasks may need, but that were not made inputs
+	copies     lineError         // says where srun starts several copies, if it does
 	inputBytes uint64
 	software   software
 	notes      findings

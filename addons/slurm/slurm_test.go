@@ -48,7 +48,7 @@ func project(t testing.TB) string {
 		"data/a.txt": "", "data/b.1.txt": "", "data/C.txt": "", "data/.hidden.txt": "", "dos.txt": "a\r\nb\r\nc\r\n",
 		"pkg/__init__.py": "", "pkg/run.py": "from . import part\nimport numpy\n", "pkg/part.py": "", "uses.py": "import run\nimport os\nos.getenv('OUT')\n",
 		"numbered.py": "import os\nopen('in/case_' + os.environ['SLURM_ARRAY_TASK_ID'] + '.txt')\n", "in/case_1.txt": "", "in/case_2.txt": "", "in/case_9.txt": "", "cluster/data/big.csv": "",
-		"run/installed.py": "import json, own\n", "src/own/__init__.py": "", "src/json.py": "",
+		"rank.py": "import os\nos.getenv('SLURM_PROCID')\n", "run/installed.py": "import json, own\n", "src/own/__init__.py": "", "src/json.py": "",
 		"run/searches.py": "import sys\nsys.path.append('tools')\nimport first\n", "tools/first.py": "import second\n", "tools/second.py": "", "tools/unused.py": "",
 		"commands.txt": "python m.py --fast\nX_A=1 python -u uses.py 'a b' 2\npython -m pkg.run\n", "values.sh": "declare -a rates=(0 .1 .2 .3)\nlabel='a b'\n",
 		"bin/python": "#!/bin/sh\n[ \"$1\" = -u ] && shift\nprintf '<%s>' $(env | grep ^X_ | sort) \"$@\" >>calls\necho >>calls\n",
@@ -198,7 +198,7 @@ func TestObstaclesNameTheirLines(t *testing.T) {
 		"if ls c_$I >/dev/null; then exit; fi":          "line 4: cannot tell whether ls succeeds",
 		"echo $I | tee in\npython m.py":                 "line 4: the script itself writes a file",
 		"source settings.sh\npython m.py":               "line 4: the sourced file",
-		"srun -n4 python m.py":                          "line 4: with --ntasks=4",
+		"srun -n4 python rank.py":                       "line 4: with --ntasks=4",
 		"python m.py | sort":                            "line 4: cannot translate m.py here, because the script uses its output",
 		"python -O m.py":                                "line 4: cannot translate python -O",
 		"declare -n r=RANDOM\npython m.py $r":           "line 4: cannot translate declare -n",
@@ -295,6 +295,7 @@ func TestJobFilesAndNotes(t *testing.T) {
 		{"mkdir ../far", "", "../far is not created"},
 		{"python m.py; cp a b; exit", "", "line 2: cp is left out"},
 		{"timeout 1h srun --mpi none -l singularity exec a.sif bash -c 'python m.py x'; exit", "", `args: ["x"]`},
+		{"srun -n4 python m.py; exit", "", "line 2: with --ntasks=4, srun starts several copies of the program, but a task runs only one"},
 		{"source /opt/site/setup.sh", "", "line 2: software setup is left out"},
 	} {
 		m, err := importScript(t, dir, "#SBATCH -a 1-3\n"+c.lines+"\npython $SLURM_SUBMIT_DIR/m.py "+c.args)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/addons/python/scriptdirs"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
@@ -19,10 +20,15 @@ import (
 type software struct {
 	setUp    bool   // some command makes software available
 	file     string // with requirements, relative to Source.Dir
+	guessed  bool   // the script does not name that file
+	native   bool   // a program cannot run in WebAssembly
 	packages []string
 	own      []string         // local modules that the programs import from other directories, relative to Source.Dir
 	imports  []cpython.Import // of modules that are neither local nor in the standard library
 }
+
+// given reports whether the job has requirements.
+func (s software) given() bool { return s.file != "" || len(s.packages) > 0 || s.native }
 
 var harmlessFlags = strings.Fields("-q --quiet -U --upgrade --user --no-cache-dir")
 
@@ -86,49 +92,64 @@ func (t *translator) findRequirements(program string) {
 		return
 	}
 	t.software.file = filepath.ToSlash(environments.FindFile(t.Dir, path.Dir(program), ".", t.fromLocal(t.project)))
-	if t.software.file != "" {
+	if t.software.guessed = t.software.file != ""; t.software.guessed {
 		t.notes.addf(0, "The job takes its packages from %s; check that it matches the environment on the Slurm cluster.", t.software.file)
 	}
 }
 
-// inferRequirements gives the job an environment if the programs import more than this machine's runtimes have. It names
-// only well-known packages, because a module that is private to the cluster may share its name with any public package.
-func (t *translator) inferRequirements(program string) {
+// inferRequirements gives the job an environment if the programs need more than this machine's runtimes have, and
+// completes a requirements file that the script does not name. It adds only well-known packages, because a module that
+// is private to the cluster may share its name with any public package.
+func (t *translator) inferRequirements(ctx context.Context, program string) {
 	s := &t.software
 	lacking := func(i cpython.Import) bool {
 		stack := cpython.StackOf(i.Module)
 		return i.Certain && i.Module != "numpy" && (stack == cpython.Numpy || t.Python.Find(stack) == "")
 	}
-	if !slices.ContainsFunc(s.imports, lacking) {
+	if !s.given() && !slices.ContainsFunc(s.imports, lacking) {
 		return
 	}
 	s.setUp = true
-	if t.findRequirements(program); s.file != "" {
-		return
+	t.findRequirements(program)
+	listed := &requirements.Spec{}
+	if s.file != "" {
+		var err error
+		if listed, err = requirements.Read(ctx, t.local(s.file)); err != nil || listed.Lock != nil || !s.guessed {
+			return // running the job will name what is wrong
+		}
 	}
 	for _, i := range s.imports {
-		if name := environments.Distribution(i.Module); environments.IsWellKnown(i.Module) {
+		switch name := environments.Distribution(i.Module); {
+		case environments.Lists(listed, i.Module) || slices.ContainsFunc(s.packages, func(p string) bool { return requirements.LeadingName(p) == name }):
+		case environments.IsWellKnown(i.Module) && (i.Certain || s.file == ""):
 			s.packages = append(s.packages, name)
-			t.notes.addf(0, "The requirements are guessed from the imports. To get the Slurm cluster's versions, save the output of pip freeze there as requirements.txt, and import again.")
-		} else if i.Certain {
+			t.notes.addf(0, "Some requirements are guessed from the imports. To get the Slurm cluster's versions, save the output of pip freeze there as requirements.txt, and import again.")
+		case i.Certain && s.file == "":
 			t.notes[topic{0, name}] = "The program imports " + show(i.Module) + "; add its package under requirements:, or its code under packages:."
 		}
 	}
-	slices.Sort(s.packages)
-	s.packages = slices.Compact(s.packages)
 }
 
 // findOwnCode finds the local modules that a program imports through sys.path, or because its project is installed on
-// the cluster, and records its other imports. With requirements, the environment takes care of both.
+// the cluster, and records its other imports. If the script has requirements, the environment finds the local modules.
 func (t *translator) findOwnCode(ctx context.Context, p program) {
 	s := &t.software
-	if s.file != "" || len(s.packages) > 0 {
+	if p.file == "" {
 		return
 	}
 	dirs := environments.SourceDirs(append(scriptdirs.ImportDirs(p.Paths, t.local(p.home), t.local(p.dir)), t.Dir, t.project)...)
 	whole := &cpython.Script{Name: p.Name, Files: maps.Clone(p.Files)}
 	if t.Python.AddModules(ctx, whole, dirs, cpython.Portable) != nil {
 		return // running the job will name what is missing
+	}
+	s.native = s.native || whole.Foreign
+	for _, i := range whole.Imports {
+		if environments.Distribution(i.Module) != "" {
+			s.imports = append(s.imports, cpython.Import{Module: i.Module, Certain: whole.Needs(i.Module)})
+		}
+	}
+	if s.file != "" || len(s.packages) > 0 {
+		return
 	}
 	for _, file := range slices.Sorted(maps.Keys(whole.Files)) {
 		local := environments.FindLocal(cpython.TopModule(file), dirs...)
@@ -139,11 +160,6 @@ func (t *translator) findOwnCode(ctx context.Context, p program) {
 		}
 	}
 	p.Facts = whole.Facts
-	for _, i := range p.Imports {
-		if environments.Distribution(i.Module) != "" {
-			s.imports = append(s.imports, cpython.Import{Module: i.Module, Certain: p.Needs(i.Module)})
-		}
-	}
 }
 
 // lines returns the job file's lines for the software. root is the path from the job file to Source.Dir.
@@ -165,6 +181,8 @@ func (s software) requirements(root string) string {
 		return fmt.Sprintf("requirements: %q\n", path.Join(root, s.file))
 	case len(s.packages) > 0:
 		return "requirements: " + yamlList(s.packages) + "\n"
+	case s.native:
+		return "requirements: {native: true}\n"
 	case s.setUp:
 		return fmt.Sprintf("# requirements: %q\n", path.Join(root, "requirements.txt"))
 	}

@@ -38,8 +38,11 @@ func TestImportsBecomeRequirements(t *testing.T) {
 	for _, c := range []struct{ program, file, want string }{
 		{"import json, numpy", "", "run.py\"\nenv"},
 		{"import numpy\ntry: import tqdm\nexcept ImportError: pass", "", "run.py\"\nenv"},
-		{"import numpy, tqdm, yaml", "", `requirements: ["numpy", "pyyaml", "tqdm"]`},
-		{"import tqdm", "requirements.txt", `requirements: "requirements.txt"`},
+		{"import numpy, tqdm, yaml", "", `requirements: ["numpy", "tqdm", "pyyaml"]`},
+		{"import tqdm", "requirements.txt", `requirements: {file: "requirements.txt", packages: ["tqdm"]}`},
+		{"import os; os.system('ls')", "", "requirements: {native: true}"},
+		{"import numpy, ctypes; ctypes.CDLL('a.so')", "", `requirements: ["numpy"]`},
+		{"import subprocess", "", "run.py\"\nenv"},
 		{"import tqdm", "pylock.toml", `requirements: "pylock.toml"`},
 		{"import tqdm, emcee", "emcee.py", `requirements: ["tqdm"]`},
 		{"import tqdm, lab_tools", "", `requirements: ["tqdm"]`},

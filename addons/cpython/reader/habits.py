@@ -8,12 +8,13 @@ from collections.abc import Iterator
 
 from .source import Source, keywords, last_name, text
 
+# Code that uses one of these runs other programs or machine code, which is impossible in WebAssembly.
+FOREIGN = re.compile(r"(.*\.)?os\.(system|popen|fork|exec\w+|spawn\w+)|(subprocess|ctypes)\..+")
 # Code that uses one of these may need more than it imports, wait for other workers, or compute differently in
 # WebAssembly. This is the only such list: the Python package has its functions judged by it, too.
 NATIVE = re.compile(
     r"(.*\.)?(__import__|import_module|allow_pickle|shared_memory|Process|Manager"
-    r"|c?longdouble|float128|complex256|FloatingPointError|pickle\.(loads?|Unpickler)"
-    r"|os\.(system|popen|fork|exec\w+|spawn\w+))"
+    r"|c?longdouble|float128|complex256|FloatingPointError|pickle\.(loads?|Unpickler))|" + FOREIGN.pattern
 )
 LONG_DOUBLES = ("longdouble", "clongdouble", "float128", "complex256")
 
@@ -170,6 +171,7 @@ def describe(sources: list[Source]) -> dict[str, object]:
         "Native": any(map(NATIVE.fullmatch, names))
         or not strings.isdisjoint(LONG_DOUBLES)
         or any(map(raises_float_errors, sources)),
+        "Foreign": any(map(FOREIGN.fullmatch, names)),
         "UsesParent": any(map(uses_parent, sources)),
         "ChangesPath": "addsitedir" in calls or not names.isdisjoint(("sys.path", "sys.modules", "sys.meta_path")),
         "UsesPath": "sys.path" in names,
