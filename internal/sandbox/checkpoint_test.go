@@ -120,16 +120,22 @@ func TestKilledAtAnyMomentItGoesOn(t *testing.T) {
 // request that goes on from there.
 func interrupted(t *testing.T, q sandbox.Request) sandbox.Request {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	c := sandbox.Checkpoint{Path: filepath.Join(t.TempDir(), "state"), Every: time.Millisecond, Precious: true}
-	first := c
-	first.Kept = cancel
-	q.Checkpoint = &first
-	if _, err := runner(t).Run(ctx, q, nil); !errors.Is(err, context.Canceled) {
-		t.Fatalf("got %v, want to interrupt it", err)
+	for range 10 { // on a busy machine, the program may end before the interruption reaches it
+		ctx, cancel := context.WithCancel(t.Context())
+		c := sandbox.Checkpoint{Path: filepath.Join(t.TempDir(), "state"), Every: time.Millisecond, Precious: true}
+		first := c
+		first.Kept = cancel
+		q.Checkpoint = &first
+		_, err := runner(t).Run(ctx, q, nil)
+		cancel()
+		if errors.Is(err, context.Canceled) {
+			q.Checkpoint = &c
+			return q
+		} else if err != nil {
+			t.Fatal(err)
+		}
 	}
-	q.Checkpoint = &c
+	t.Fatal("the program always ended before it was interrupted")
 	return q
 }
 
