@@ -106,9 +106,11 @@ func TestDirectoryForEachTask(t *testing.T) {
 }
 
 func TestLauncherDoesNotHideWarnings(t *testing.T) {
-	m, err := importScript(t, study(t, "import time, tqdm\nwhile time.time() < 300: os.makedirs('../new')"), header+"python src/run.py")
-	check(t, err)
-	if got := fmt.Sprint(m.Notes); m.launcher == "" || !strings.Contains(got, "Line 3 of run.py seems to depend on elapsed time") {
-		t.Errorf("got %s", got)
+	for imports, want := range map[string]string{"time, tqdm": "clock is simulated", "time": "clock hardly moves"} {
+		m, err := importScript(t, study(t, "import "+imports+"\nwhile time.time() < 300: os.makedirs('../new')"), header+"python src/run.py")
+		check(t, err)
+		if got := fmt.Sprint(m.Notes); m.launcher == "" || !strings.Contains(got, "Line 3 of run.py seems to depend on elapsed time. A task's "+want) {
+			t.Errorf("got %s", got)
+		}
 	}
 }

@@ -140,8 +140,8 @@ def first_hazards(sources: list[Source], has_pool: bool) -> dict[str, dict[str, 
     return {kind: {"File": file, "Line": line} for file, line, kind in sorted(places, reverse=True)}
 
 
-def warnings(script: Source, names: set[str], calls: set[str]) -> dict[str, list[str]]:
-    """Returns the warnings for each runtime."""
+def warnings(script: Source, names: set[str], calls: set[str], budget: dict[str, object]) -> dict[str, list[str]]:
+    """Returns the warnings for each runtime. budget is where the code depends on elapsed time, if it does."""
     native, webassembly = [], []
     if relies_on_steps(script):
         remedy = "To run it, end the script with: for _ in steps(): pass"
@@ -152,10 +152,13 @@ def warnings(script: Source, names: set[str], calls: set[str]) -> dict[str, list
         native.append("tasks have no screen, so show() does nothing. To keep a figure, call savefig().")
     if calls & {"FuncAnimation", "ArtistAnimation"} and not calls & {"save", "to_jshtml"}:
         webassembly.append('tasks cannot play an animation. To compute its frames, call its save("movie.gif").')
-    return {
-        "Native": [f"{script.name}: {warning}" for warning in native],
-        "WebAssembly": [f"{script.name}: {warning}" for warning in webassembly],
-    }
+    native, webassembly = ([f"{script.name}: {warning}" for warning in texts] for texts in (native, webassembly))
+    if budget:
+        webassembly.append(
+            f"Line {budget['Line']} of {budget['File']} seems to depend on elapsed time. A task's clock hardly moves, "
+            "so a time limit may never expire. Count iterations instead."
+        )
+    return {"Native": native, "WebAssembly": webassembly}
 
 
 def describe(sources: list[Source]) -> dict[str, object]:
@@ -166,6 +169,7 @@ def describe(sources: list[Source]) -> dict[str, object]:
     names |= {parameter.arg for source in sources for parameter in source.all(ast.arg)}
     strings = {text(node) for source in sources for node in source.all(ast.Constant)}
     calls = {last_name(call) for source in sources for call in source.calls}
+    places = first_hazards(sources, has_pool=any(map(POOL.fullmatch, calls)))
     return {
         "Names": " ".join(sorted(names)).lower(),
         "Native": any(map(NATIVE.fullmatch, names))
@@ -177,7 +181,7 @@ def describe(sources: list[Source]) -> dict[str, object]:
         "UsesPath": "sys.path" in names,
         "InsertsPath": "sys.path.insert" in names,
         "ReliesOnSteps": relies_on_steps(sources[-1]),
-        "Warnings": warnings(sources[-1], names, calls),
+        "Warnings": warnings(sources[-1], names, calls, places.get("elapsed", {})),
         "Variables": [variable for source in sources for variable in variables(source)],
-        "Hazards": first_hazards(sources, has_pool=any(map(POOL.fullmatch, calls))),
+        "Hazards": places,
     }
