@@ -26,7 +26,7 @@ var escapeBraces = strings.NewReplacer("{", "{{", "}", "}}")
 // describe combines the tasks' calls into one job.
 func (t *translator) describe(ctx context.Context, m *Import, calls []call) {
 	first := calls[0]
-	t.findRequirements(first.program)
+	t.findRequirements(ctx, first.program)
 	programs := t.readPrograms(ctx, calls)
 	t.checkCopies(programs)
 	if len(t.obstacles) > 0 {

@@ -1,6 +1,7 @@
 package slurm
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -18,10 +19,10 @@ import (
 
 // software is what a batch script installs or activates.
 type software struct {
-	setUp    bool   // some command makes software available
-	file     string // with requirements, relative to Source.Dir
-	guessed  bool   // the script does not name that file
-	native   bool   // a program cannot run in WebAssembly
+	setUp    bool               // some command makes software available
+	file     string             // with requirements, relative to Source.Dir
+	found    *requirements.Spec // the contents of that file, if the script does not name it
+	native   bool               // a program cannot run in WebAssembly
 	packages []string
 	own      []string         // local modules that the programs import from other directories, relative to Source.Dir
 	imports  []cpython.Import // of modules that are neither local nor in the standard library
@@ -87,14 +88,21 @@ func (s *shell) useRequirements(name string) bool {
 }
 
 // findRequirements looks for a file that describes the environment which the script only activates.
-func (t *translator) findRequirements(program string) {
+func (t *translator) findRequirements(ctx context.Context, program string) {
 	if !t.software.setUp || t.software.file != "" {
 		return
 	}
-	t.software.file = filepath.ToSlash(environments.FindFile(t.Dir, path.Dir(program), ".", t.fromLocal(t.project)))
-	if t.software.guessed = t.software.file != ""; t.software.guessed {
-		t.notes.addf(0, "The job takes its packages from %s; check that it matches the environment on the Slurm cluster.", t.software.file)
+	file := filepath.ToSlash(environments.FindFile(t.Dir, path.Dir(program), ".", t.fromLocal(t.project)))
+	if file == "" {
+		return
 	}
+	found, err := requirements.Read(ctx, t.local(file))
+	if err != nil {
+		t.notes.addf(0, "The job does not take its packages from %s, which cannot be read: %v", file, err)
+		return
+	}
+	t.software.file, t.software.found = file, found
+	t.notes.addf(0, "The job takes its packages from %s; check that it matches the environment on the Slurm cluster.", file)
 }
 
 // inferRequirements gives the job an environment if the programs need more than this machine's runtimes have, and
@@ -110,13 +118,10 @@ func (t *translator) inferRequirements(ctx context.Context, program string) {
 		return
 	}
 	s.setUp = true
-	t.findRequirements(program)
-	listed := &requirements.Spec{}
-	if s.file != "" {
-		var err error
-		if listed, err = requirements.Read(ctx, t.local(s.file)); err != nil || listed.Lock != nil || !s.guessed {
-			return // running the job will name what is wrong
-		}
+	t.findRequirements(ctx, program)
+	listed := cmp.Or(s.found, &requirements.Spec{})
+	if s.file != "" && s.found == nil || listed.Lock != nil || listed.Hashed {
+		return
 	}
 	for _, i := range s.imports {
 		switch name := environments.Distribution(i.Module); {

@@ -207,7 +207,7 @@ func (r *rewriter) redirections(st *syntax.Stmt) (inputs []*syntax.Redirect, fee
 		case op == "<<<" && to.N == nil:
 			inputs = append(inputs, r.around((*shell).hereString, r.word(to.Word)...))
 		case strings.Contains(op, "<") || fd != "1" && fd != "2":
-			inputs = append(inputs, r.around(fail(fmt.Errorf("cannot translate this use of %s; pass the data as an argument, or with < FILE", op))))
+			inputs = append(inputs, r.around(fail(fmt.Errorf("cannot translate this use of %s; save a program or its data in a file, and pass values as arguments", op))))
 		default:
 			r.mark(outputRole(target), st)
 			if fd == "1" && target != "1" {
