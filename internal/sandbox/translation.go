@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -191,11 +192,12 @@ func unmetered(r *order) (translation, error) {
 	if r.cached() {
 		return translation{}, badRequest("an unmetered program cannot be cached")
 	}
-	if _, err := wasm.Check(r.Module, rulesFor(r.Meter, r.Limits)); err != nil {
+	_, invalid := wasm.Check(r.Module, rulesFor(r.Meter, r.Limits))
+	module, err := wasm.Unmetered(r.Module)
+	if err := cmp.Or(invalid, err); err != nil {
 		return translation{}, fmt.Errorf("%w: %w", ErrBadProgram, err)
 	}
-	module, err := wasm.Unmetered(r.Module)
-	return translation{module: module}, err
+	return translation{module: module}, nil
 }
 
 // inspectTime is how long an inspection may take for each MaxModule of bytes, which usually takes seconds.

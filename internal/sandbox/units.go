@@ -121,7 +121,8 @@ func (r *run) unitCode(ctx context.Context, unit []byte) (code []byte, err error
 // compileUnit is all that the fresh child does.
 func (s *session) compileUnit() error {
 	if len(s.Module) <= 2*partSizes.Unit {
-		debug.SetGCPercent(-1) // this process will end before its garbage matters
+		debug.SetGCPercent(-1) // this process usually ends before its garbage matters
+		debug.SetMemoryLimit(256 << 20)
 	}
 	p := &program{translation: translation{module: s.Module}, wanted: true, limits: s.Limits}
 	err := p.compile(context.Background(), s.engine)
