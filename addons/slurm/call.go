@@ -1,15 +1,14 @@
 package slurm
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strings"
+	"unicode"
 
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
@@ -47,7 +46,7 @@ var (
 	wrappers    = strings.Fields("time timeout nice ionice nohup stdbuf unbuffer taskset numactl xvfb-run")
 	copyOptions = strings.Fields("--ntasks --ntasks-per-node --tasks-per-node --nodes")
 	// rankWords appear in programs that find out which of srun's copies they are.
-	rankWords = strings.Fields("PROCID LOCALID NODEID RANK mpi MPI distributed lightning horovod")
+	rankWords = strings.Fields("PROCID LOCALID NODEID RANK getpid mpi MPI distributed lightning horovod accelerate deepspeed submitit")
 	// commandOptions are the options of srun that change the command.
 	commandOptions = strings.Fields("--chdir --input --multi-prog --*prolog --ntasks-per-[^n]*")
 	// valuedOptions may have their value in the next word. That of any other is refused as a command.
@@ -225,19 +224,21 @@ func (s *shell) addImportDirs(list string) {
 	s.importDirs = append(s.importDirs, dirs[n:]...)
 }
 
-// checkCopies runs one of srun's copies in place of all, unless they can tell each other apart.
-func (t *translator) checkCopies(programs []program) {
+// checkCopies runs one of srun's copies in place of all, unless a program's code, or nil if that is unknown, may tell
+// them apart.
+func (t *translator) checkCopies(code cpython.Files) {
 	if t.copies.error == nil {
 		return
 	}
-	for _, p := range programs {
-		if p.Unread != nil || p.file == "" || slices.ContainsFunc(slices.Collect(maps.Values(p.Files)), usesRank) {
-			t.obstacles.addf(t.copies.line, "%v, which may share the work; if one is enough, remove srun", t.copies)
+	distinct := code == nil
+	for _, source := range code {
+		for name := range strings.FieldsFuncSeq(string(source), func(c rune) bool { return !unicode.IsLetter(c) }) {
+			distinct = distinct || slices.Contains(rankWords, name)
 		}
 	}
-	t.notes.addf(t.copies.line, "%v, but a task runs only one, because the program does not ask for its rank", t.copies)
-}
-
-func usesRank(source []byte) bool {
-	return slices.ContainsFunc(rankWords, func(word string) bool { return bytes.Contains(source, []byte(word)) })
+	if distinct {
+		t.obstacles.addf(t.copies.line, "%v, which may share the work; if one is enough, remove srun", t.copies)
+	} else {
+		t.notes.addf(t.copies.line, "%v, but a task runs only one, because they all seem to do the same", t.copies)
+	}
 }

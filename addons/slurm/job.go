@@ -26,9 +26,8 @@ var escapeBraces = strings.NewReplacer("{", "{{", "}", "}}")
 // describe combines the tasks' calls into one job.
 func (t *translator) describe(ctx context.Context, m *Import, calls []call) {
 	first := calls[0]
-	t.findRequirements(ctx, first.program)
+	t.findRequirements(first.program)
 	programs := t.readPrograms(ctx, calls)
-	t.checkCopies(programs)
 	if len(t.obstacles) > 0 {
 		return
 	}
@@ -50,7 +49,7 @@ func (t *translator) describe(ctx context.Context, m *Import, calls []call) {
 		t.followPaths(ctx, m, &programs[i], calls)
 		names = append(names, strings.Join(p.words(p.program), " "))
 	}
-	t.inferRequirements(ctx, first.program)
+	t.inferRequirements(first.program)
 	m.Program, m.software = strings.Join(names, ", "), t.software
 	t.noteInputs(m)
 	dirs := m.dirs

@@ -48,7 +48,7 @@ func project(t testing.TB) string {
 		"data/a.txt": "", "data/b.1.txt": "", "data/C.txt": "", "data/.hidden.txt": "", "dos.txt": "a\r\nb\r\nc\r\n",
 		"pkg/__init__.py": "", "pkg/run.py": "from . import part\nimport numpy\n", "pkg/part.py": "", "uses.py": "import run\nimport os\nos.getenv('OUT')\n",
 		"numbered.py": "import os\nopen('in/case_' + os.environ['SLURM_ARRAY_TASK_ID'] + '.txt')\n", "in/case_1.txt": "", "in/case_2.txt": "", "in/case_9.txt": "", "cluster/data/big.csv": "",
-		"rank.py": "import os\nos.getenv('SLURM_PROCID')\n", "run/installed.py": "import json, own\n", "src/own/__init__.py": "", "src/json.py": "",
+		"rank.py": "import ranks\n", "src/ranks.py": "import os\nos.getenv('SLURM_PROCID')\n", "run/installed.py": "import json, own\n", "src/own/__init__.py": "", "src/json.py": "",
 		"run/searches.py": "import sys\nsys.path.append('tools')\nimport first\n", "tools/first.py": "import second\n", "tools/second.py": "", "tools/unused.py": "",
 		"commands.txt": "python m.py --fast\nX_A=1 python -u uses.py 'a b' 2\npython -m pkg.run\n", "values.sh": "declare -a rates=(0 .1 .2 .3)\nlabel='a b'\n",
 		"bin/python": "#!/bin/sh\n[ \"$1\" = -u ] && shift\nprintf '<%s>' $(env | grep ^X_ | sort) \"$@\" >>calls\necho >>calls\n",

@@ -1,7 +1,6 @@
 package slurm
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -12,17 +11,15 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/addons/environments"
-	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/addons/python/scriptdirs"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 // software is what a batch script installs or activates.
 type software struct {
-	setUp    bool               // some command makes software available
-	file     string             // with requirements, relative to Source.Dir
-	found    *requirements.Spec // the contents of that file, if the script does not name it
-	native   bool               // a program cannot run in WebAssembly
+	setUp    bool   // some command makes software available
+	file     string // with requirements, relative to Source.Dir
+	native   bool   // a program cannot run in WebAssembly
 	packages []string
 	own      []string         // local modules that the programs import from other directories, relative to Source.Dir
 	imports  []cpython.Import // of modules that are neither local nor in the standard library
@@ -88,73 +85,64 @@ func (s *shell) useRequirements(name string) bool {
 }
 
 // findRequirements looks for a file that describes the environment which the script only activates.
-func (t *translator) findRequirements(ctx context.Context, program string) {
+func (t *translator) findRequirements(program string) {
 	if !t.software.setUp || t.software.file != "" {
 		return
 	}
-	file := filepath.ToSlash(environments.FindFile(t.Dir, path.Dir(program), ".", t.fromLocal(t.project)))
-	if file == "" {
-		return
+	t.software.file = filepath.ToSlash(environments.FindFile(t.Dir, path.Dir(program), ".", t.fromLocal(t.project)))
+	if t.software.file != "" {
+		t.notes.addf(0, "The job takes its packages from %s; check that it matches the environment on the Slurm cluster.", t.software.file)
 	}
-	found, err := requirements.Read(ctx, t.local(file))
-	if err != nil {
-		t.notes.addf(0, "The job does not take its packages from %s, which cannot be read: %v", file, err)
-		return
-	}
-	t.software.file, t.software.found = file, found
-	t.notes.addf(0, "The job takes its packages from %s; check that it matches the environment on the Slurm cluster.", file)
 }
 
-// inferRequirements gives the job an environment if the programs need more than this machine's runtimes have, and
-// completes a requirements file that the script does not name. It adds only well-known packages, because a module that
-// is private to the cluster may share its name with any public package.
-func (t *translator) inferRequirements(ctx context.Context, program string) {
+// inferRequirements gives the job an environment if the programs need more than this machine's runtimes have. It names
+// only well-known packages, because a module that is private to the cluster may share its name with any public package.
+func (t *translator) inferRequirements(program string) {
 	s := &t.software
-	lacking := func(i cpython.Import) bool {
+	lacking := slices.ContainsFunc(s.imports, func(i cpython.Import) bool {
 		stack := cpython.StackOf(i.Module)
 		return i.Certain && i.Module != "numpy" && (stack == cpython.Numpy || t.Python.Find(stack) == "")
-	}
-	if !s.given() && !slices.ContainsFunc(s.imports, lacking) {
+	})
+	if !lacking && !s.native {
 		return
 	}
 	s.setUp = true
-	t.findRequirements(ctx, program)
-	listed := cmp.Or(s.found, &requirements.Spec{})
-	if s.file != "" && s.found == nil || listed.Lock != nil || listed.Hashed {
+	if t.findRequirements(program); s.file != "" {
 		return
 	}
 	for _, i := range s.imports {
-		switch name := environments.Distribution(i.Module); {
-		case environments.Lists(listed, i.Module) || slices.ContainsFunc(s.packages, func(p string) bool { return requirements.LeadingName(p) == name }):
-		case environments.IsWellKnown(i.Module) && (i.Certain || s.file == ""):
+		if name := environments.Distribution(i.Module); environments.IsWellKnown(i.Module) && (lacking || i.Certain) {
 			s.packages = append(s.packages, name)
-			t.notes.addf(0, "Some requirements are guessed from the imports. To get the Slurm cluster's versions, save the output of pip freeze there as requirements.txt, and import again.")
-		case i.Certain && s.file == "":
+			t.notes.addf(0, "The requirements are guessed from the imports. To get the Slurm cluster's versions, save the output of pip freeze there as requirements.txt, and import again.")
+		} else if i.Certain {
 			t.notes[topic{0, name}] = "The program imports " + show(i.Module) + "; add its package under requirements:, or its code under packages:."
 		}
 	}
+	slices.Sort(s.packages)
+	s.packages = slices.Compact(s.packages)
 }
 
 // findOwnCode finds the local modules that a program imports through sys.path, or because its project is installed on
-// the cluster, and records its other imports. If the script has requirements, the environment finds the local modules.
+// the cluster, and records its other imports. With requirements, the environment takes care of both.
 func (t *translator) findOwnCode(ctx context.Context, p program) {
 	s := &t.software
 	if p.file == "" {
+		t.checkCopies(nil)
 		return
 	}
 	dirs := environments.SourceDirs(append(scriptdirs.ImportDirs(p.Paths, t.local(p.home), t.local(p.dir)), t.Dir, t.project)...)
 	whole := &cpython.Script{Name: p.Name, Files: maps.Clone(p.Files)}
 	if t.Python.AddModules(ctx, whole, dirs, cpython.Portable) != nil {
+		t.checkCopies(nil)
 		return // running the job will name what is missing
 	}
-	s.native = s.native || whole.Foreign
-	for _, i := range whole.Imports {
-		if environments.Distribution(i.Module) != "" {
-			s.imports = append(s.imports, cpython.Import{Module: i.Module, Certain: whole.Needs(i.Module)})
-		}
-	}
+	t.checkCopies(whole.Files)
 	if s.file != "" || len(s.packages) > 0 {
 		return
+	}
+	if whole.Foreign {
+		s.native = true
+		t.notes.addf(p.line, "the program seems to run other programs or machine code, so it gets an environment, which fewer volunteers can run; if it never does, remove requirements: from the job file")
 	}
 	for _, file := range slices.Sorted(maps.Keys(whole.Files)) {
 		local := environments.FindLocal(cpython.TopModule(file), dirs...)
@@ -165,6 +153,11 @@ func (t *translator) findOwnCode(ctx context.Context, p program) {
 		}
 	}
 	p.Facts = whole.Facts
+	for _, i := range p.Imports {
+		if environments.Distribution(i.Module) != "" {
+			s.imports = append(s.imports, cpython.Import{Module: i.Module, Certain: p.Needs(i.Module)})
+		}
+	}
 }
 
 // lines returns the job file's lines for the software. root is the path from the job file to Source.Dir.

@@ -35,15 +35,14 @@ func TestSetupBecomesRequirements(t *testing.T) {
 }
 
 func TestImportsBecomeRequirements(t *testing.T) {
-	contents := map[string][]byte{"pylock.toml": []byte("lock-version = '1.0'\n")}
 	for _, c := range []struct{ program, file, want string }{
 		{"import json, numpy", "", "run.py\"\nenv"},
 		{"import numpy\ntry: import tqdm\nexcept ImportError: pass", "", "run.py\"\nenv"},
-		{"import numpy, tqdm, yaml", "", `requirements: ["numpy", "tqdm", "pyyaml"]`},
-		{"import tqdm", "requirements.txt", `requirements: {file: "requirements.txt", packages: ["tqdm"]}`},
+		{"import numpy, tqdm, yaml", "", `requirements: ["numpy", "pyyaml", "tqdm"]`},
+		{"import tqdm", "requirements.txt", `requirements: "requirements.txt"`},
 		{"import os; os.system('ls')", "", "requirements: {native: true}"},
-		{"import numpy, ctypes; ctypes.CDLL('a.so')", "", `requirements: ["numpy"]`},
-		{"import subprocess", "", "run.py\"\nenv"},
+		{"import numpy, ctypes; ctypes.CDLL('a.so')\ntry: import torch\nexcept ImportError: pass", "", `requirements: ["numpy"]`},
+		{"import subprocess; subprocess.TimeoutExpired", "", "run.py\"\nenv"},
 		{"import tqdm", "pylock.toml", `requirements: "pylock.toml"`},
 		{"import tqdm, emcee", "emcee.py", `requirements: ["tqdm"]`},
 		{"import tqdm, lab_tools", "", `requirements: ["tqdm"]`},
@@ -51,21 +50,11 @@ func TestImportsBecomeRequirements(t *testing.T) {
 		{"import lab_tools", "", "The program imports lab_tools; add its package"},
 	} {
 		dir := study(t, c.program)
-		check(t, os.WriteFile(filepath.Join(dir, cmp.Or(c.file, "unused")), contents[c.file], 0o600))
+		check(t, os.WriteFile(filepath.Join(dir, cmp.Or(c.file, "unused")), nil, 0o600))
 		m, err := importScript(t, dir, header+"python src/run.py")
 		check(t, err)
 		if got := fmt.Sprint(string(m.jobFile(".")), m.Notes); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got\n%s", c, got)
 		}
-	}
-}
-
-func TestUnreadableRequirementsAreNotGuessed(t *testing.T) {
-	dir := study(t, "import tqdm")
-	check(t, os.WriteFile(filepath.Join(dir, "requirements.txt"), []byte("Update the site==1\n"), 0o600))
-	m, err := importScript(t, dir, header+"python src/run.py")
-	check(t, err)
-	if got := fmt.Sprint(string(m.jobFile(".")), m.Notes); !strings.Contains(got, `requirements: ["tqdm"]`) || !strings.Contains(got, "cannot be read") {
-		t.Error(got)
 	}
 }

@@ -9,7 +9,10 @@ from collections.abc import Iterator
 from .source import Source, keywords, last_name, text
 
 # Code that uses one of these runs other programs or machine code, which is impossible in WebAssembly.
-FOREIGN = re.compile(r"(.*\.)?os\.(system|popen|fork|exec\w+|spawn\w+)|(subprocess|ctypes)\..+")
+FOREIGN = re.compile(
+    r"(.*\.)?(os\.(system|popen|fork|exec\w+|spawn\w+)|subprocess\.(run|call|check_\w+|Popen|get\w+)"
+    r"|CDLL|cdll|ctypeslib)"
+)
 # Code that uses one of these may need more than it imports, wait for other workers, or compute differently in
 # WebAssembly. This is the only such list: the Python package has its functions judged by it, too.
 NATIVE = re.compile(
