@@ -237,8 +237,8 @@ func (t *translator) checkCopies(code cpython.Files) {
 		}
 	}
 	if distinct {
-		t.obstacles.addf(t.copies.line, "%v, which may share the work; if one is enough, remove srun", t.copies)
+		t.obstacles.addf(t.copies.line, "%v, which may share the work; make each copy a task of the array, and remove srun", t.copies)
 	} else {
-		t.notes.addf(t.copies.line, "%v, but a task runs only one, because they all seem to do the same", t.copies)
+		t.notes.addf(t.copies.line, "%v, but a task runs only one; if they draw different random numbers, enlarge the array", t.copies)
 	}
 }

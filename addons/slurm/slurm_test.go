@@ -296,6 +296,7 @@ func TestJobFilesAndNotes(t *testing.T) {
 		{"python m.py; cp a b; exit", "", "line 2: cp is left out"},
 		{"timeout 1h srun --mpi none -l singularity exec a.sif bash -c 'python m.py x'; exit", "", `args: ["x"]`},
 		{"srun -n4 python m.py; exit", "", "line 2: with --ntasks=4, srun starts several copies of the program, but a task runs only one"},
+		{"", "$RUN_DIR/x", "$RUN_DIR is not set, so a directory of that name stands in"},
 		{"source /opt/site/setup.sh", "", "line 2: software setup is left out"},
 	} {
 		m, err := importScript(t, dir, "#SBATCH -a 1-3\n"+c.lines+"\npython $SLURM_SUBMIT_DIR/m.py "+c.args)

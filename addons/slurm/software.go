@@ -103,7 +103,7 @@ func (t *translator) inferRequirements(program string) {
 		stack := cpython.StackOf(i.Module)
 		return i.Certain && i.Module != "numpy" && (stack == cpython.Numpy || t.Python.Find(stack) == "")
 	})
-	if !lacking && !s.native {
+	if !lacking && !s.native || len(s.packages) > 0 {
 		return
 	}
 	s.setUp = true
@@ -137,12 +137,12 @@ func (t *translator) findOwnCode(ctx context.Context, p program) {
 		return // running the job will name what is missing
 	}
 	t.checkCopies(whole.Files)
-	if s.file != "" || len(s.packages) > 0 {
-		return
-	}
 	if whole.Foreign {
 		s.native = true
-		t.notes.addf(p.line, "the program seems to run other programs or machine code, so it gets an environment, which fewer volunteers can run; if it never does, remove requirements: from the job file")
+		t.notes.addf(p.line, "the program seems to run other programs or machine code, so it needs an environment; list what they need under inputs: and requirements:, and read a task's stderr, since their failures may go unnoticed")
+	}
+	if s.file != "" || len(s.packages) > 0 {
+		return
 	}
 	for _, file := range slices.Sorted(maps.Keys(whole.Files)) {
 		local := environments.FindLocal(cpython.TopModule(file), dirs...)

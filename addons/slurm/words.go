@@ -377,6 +377,7 @@ func (use reference) check(s *shell, args []string) error {
 	switch {
 	case use.isDir && !set && !use.optional && !use.edited && len(args) == 0 && !slices.Contains(hostVariables, name):
 		s.standIn = directoryMark + name
+		s.notes[topic{s.line, name}] = "$" + show(name) + " is not set, so a directory of that name stands in for it; to change that, set it with --export"
 	case slices.Contains(hostVariables, name) || !set && oneOf(name, clusterVariables) && !(use.optional && name == "SLURM_CPUS_PER_TASK"):
 		return fmt.Errorf("$%s has no equivalent in Sheaf; use a fixed value, a relative path or $SLURM_ARRAY_TASK_ID", name)
 	case name == "?":
