@@ -206,12 +206,3 @@ func replaceEagerly(b []byte, op opcode, scratch uint32) []byte {
 	}
 	return b
 }
-
-// RewriteInterruptible is Instrument for any module that Rewrite has accepted, even if it is not a program.
-func RewriteInterruptible(module []byte) ([]byte, error) {
-	m, err := read(module)
-	if err != nil {
-		return nil, err
-	}
-	return m.rewrite(BaseMeter, true)
-}

@@ -44,7 +44,9 @@ const maxRewritten = 128 << 20
 // The module must be valid, and Rewrite checks that it is; but what its host has to provide is for Check to say. Errors
 // wrap ErrMeter, ErrNotWasm, ErrInvalid, ErrUnsupported, ErrTooLarge, ErrImport when the version is too old for the
 // module, or ErrExport when the module already exports a name of the meter.
-func Rewrite(module []byte, version uint16) ([]byte, error) {
+func Rewrite(module []byte, version uint16) ([]byte, error) { return rewrite(module, version, false) }
+
+func rewrite(module []byte, version uint16, interruptible bool) ([]byte, error) {
 	m, err := read(module)
 	if err != nil {
 		return nil, err
@@ -55,14 +57,10 @@ func Rewrite(module []byte, version uint16) ([]byte, error) {
 	if err := m.validateCode(); err != nil {
 		return nil, err
 	}
-	return m.rewrite(version, false)
+	return m.rewrite(version, interruptible)
 }
 
-// Instrument is Check followed by Rewrite, but validates the code only once.
-//
-// An interruptible module suits a host that cannot reach a program from outside, such as a browser. That host sets
-// LimitExport a little ahead of the count, and so gets a turn every few milliseconds (see HooksExport). The program is
-// counted and ended exactly as Rewrite's is, but its bytes may change between releases.
+// Instrument is Check followed by Rewrite or RewriteInterruptible, but validates the code only once.
 func Instrument(module []byte, rules Rules, version uint16, interruptible bool) ([]byte, error) {
 	m, err := check(module, rules)
 	if err != nil {

@@ -18,7 +18,7 @@ type functionWriter struct {
 	meter *meter
 	roles []role
 
-	interruptible bool  // see Instrument
+	interruptible bool  // see RewriteInterruptible
 	ticks         []int // of this function: where they stand in out
 	hints         hints
 
