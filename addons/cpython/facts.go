@@ -33,6 +33,7 @@ type Facts struct {
 	Paths     Paths
 	Variables []Variable
 	Literals  []string // the strings of the code that tasks can reach, with control characters escaped
+	Commands  []string // templates, as in Paths, of the command lines that it gives to subprocess, os.system and the like
 	Names     string   // all names in the code, in lower case
 
 	Native        bool // it may need more than its imports show, or compute differently in WebAssembly

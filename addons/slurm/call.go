@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -13,8 +14,8 @@ import (
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
 
+	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 )
 
 // call is one run of a Python program by a task.
@@ -24,6 +25,7 @@ type call struct {
 	dir     string // relative to Source.Dir, as are program, stdin and made
 	program string // or the name of a module
 	module  bool
+	started bool // by another program, and not by the batch script
 	stdin   string
 	made    []string // the directories that the task has created by then
 	names   []string // of the environment variables, sorted
@@ -45,8 +47,8 @@ var (
 	// wrappers run a command without changing what it computes.
 	wrappers    = strings.Fields("time timeout nice ionice nohup stdbuf unbuffer taskset numactl xvfb-run")
 	copyOptions = strings.Fields("--ntasks --ntasks-per-node --tasks-per-node --nodes")
-	// rankWords appear in programs that find out which of srun's copies they are.
-	rankWords = strings.Fields("PROCID LOCALID NODEID RANK getpid mpi MPI distributed lightning horovod accelerate deepspeed submitit")
+	// rankWords appear in programs that find out which of srun's copies they are, or how many there are.
+	rankWords = strings.Fields("NTASKS PROCID LOCALID NODEID RANK getpid mpi MPI distributed lightning horovod accelerate deepspeed submitit")
 	// commandOptions are the options of srun that change the command.
 	commandOptions = strings.Fields("--chdir --input --multi-prog --*prolog --ntasks-per-[^n]*")
 	// valuedOptions may have their value in the next word. That of any other is refused as a command.
@@ -162,6 +164,9 @@ func (s *shell) srun(words []string) ([]string, error) {
 	for _, name := range copyOptions {
 		switch copies := cmp.Or(given[name], s.options[name].value); {
 		case copies == "1" && name == "--ntasks":
+			if number(s.options[name].value) > 1 {
+				s.optional["SLURM_NTASKS"] = s.locate(errors.New("srun changes $SLURM_NTASKS, which the program seems to read; set #SBATCH --ntasks=1"))
+			}
 			return words, nil
 		case copies != "1" && copies != "":
 			s.copies = lineError{fmt.Errorf("with %s=%s, srun starts several copies of the program", name, show(copies)), s.line}
@@ -224,21 +229,19 @@ func (s *shell) addImportDirs(list string) {
 	s.importDirs = append(s.importDirs, dirs[n:]...)
 }
 
-// checkCopies runs one of srun's copies in place of all, unless a program's code, or nil if that is unknown, may tell
-// them apart.
-func (t *translator) checkCopies(code cpython.Files) {
+// checkCopies runs one of srun's copies in place of all, unless they may share the work. code is nil if it is unknown.
+func (t *translator) checkCopies(code *cpython.Script) {
 	if t.copies.error == nil {
 		return
 	}
-	distinct := code == nil
-	for _, source := range code {
-		for name := range strings.FieldsFuncSeq(string(source), func(c rune) bool { return !unicode.IsLetter(c) }) {
-			distinct = distinct || slices.Contains(rankWords, name)
-		}
-	}
-	if distinct {
+	if code == nil || code.Foreign || t.usesCount || slices.ContainsFunc(slices.Collect(maps.Values(code.Files)), hasRankWord) {
 		t.obstacles.addf(t.copies.line, "%v, which may share the work; make each copy a task of the array, and remove srun", t.copies)
 	} else {
 		t.notes.addf(t.copies.line, "%v, but a task runs only one; if they draw different random numbers, enlarge the array", t.copies)
 	}
+}
+
+func hasRankWord(source []byte) bool {
+	words := strings.FieldsFunc(string(source), func(c rune) bool { return !unicode.IsLetter(c) })
+	return slices.ContainsFunc(rankWords, func(word string) bool { return slices.Contains(words, word) })
 }

@@ -96,47 +96,29 @@ func (t *translator) followPaths(ctx context.Context, m *Import, p *program, cal
 		m.dirs = append(m.dirs, t.fromLocal(dir))
 		t.reach(m, t.fromLocal(dir))
 	}
-	files := t.filesBelow(append(needs.Read, t.startedScripts(ctx, p)...))
-	ignored, err := t.ignoredByGit(ctx, slices.Collect(maps.Values(files)))
-	if err != nil {
-		t.notes.addf(p.line, "the files that the program reads were not made inputs, because git check-ignore failed: %v", err)
-	}
-	for _, file := range slices.Sorted(maps.Keys(files)) {
-		if err != nil || ignored[files[file]] {
-			t.omit(file)
-		} else {
-			t.addInput(m, file)
-		}
+	for _, file := range t.shareable(ctx, p.line, needs.Read) {
+		t.addInput(m, file)
 	}
 	for _, local := range needs.Perhaps {
 		t.omit(t.fromLocal(local))
 	}
 }
 
-// startedScripts returns the local paths of the scripts that a program may start itself, and of their modules.
-func (t *translator) startedScripts(ctx context.Context, p *program) (paths []string) {
-	if !p.Foreign {
-		return nil
+// shareable returns the files at or below local paths that may become public, relative to Source.Dir. It omits the others.
+func (t *translator) shareable(ctx context.Context, line uint, roots []string) (shared []string) {
+	files := t.filesBelow(roots)
+	ignored, err := t.ignoredByGit(ctx, slices.Collect(maps.Values(files)))
+	if err != nil {
+		t.notes.addf(line, "the files that the program reads were not made inputs, because git check-ignore failed: %v", err)
 	}
-	words := strings.Fields(strings.Join(p.Literals, " "))
-	hasModule := slices.Contains(words, "-m") // the strings of a command line come in no order
-	for _, word := range words[:min(len(words), maxValues)] {
-		c := call{line: p.line, dir: p.dir, program: path.Join(p.dir, word)}
-		if hasModule && !isFile(t.local(c.program)) {
-			c.program = path.Join(p.dir, strings.ReplaceAll(word, ".", "/")+".py")
-		}
-		local := t.local(c.program)
-		if len(paths) >= maxInputs || !oneOf(path.Ext(c.program), []string{".py", ".sh"}) || c.program == p.file || slices.Contains(paths, local) || !isFile(local) {
-			continue
-		}
-		if started, err := t.readProgram(ctx, c); err == nil {
-			t.findOwnCode(ctx, started)
-			for _, file := range started.paths {
-				paths = append(paths, t.local(file))
-			}
+	for _, file := range slices.Sorted(maps.Keys(files)) {
+		if err != nil || ignored[files[file]] {
+			t.omit(file)
+		} else {
+			shared = append(shared, file)
 		}
 	}
-	return paths
+	return shared
 }
 
 // filesBelow returns the visible files at or below local paths. It maps their paths from Source.Dir to those in the project.

@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -112,18 +111,6 @@ func TestLauncherDoesNotHideWarnings(t *testing.T) {
 		check(t, err)
 		if got := fmt.Sprint(m.Notes); m.launcher == "" || !strings.Contains(got, "Line 3 of run.py seems to depend on elapsed time. A task's "+want) {
 			t.Errorf("got %s", got)
-		}
-	}
-}
-
-func TestStartedScriptsTravel(t *testing.T) {
-	for _, start := range []string{"os.system(f'python3 helper.py {os.sep} > out.txt')", "subprocess.run([sys.executable, '-m', 'helper'])"} {
-		dir := study(t, "import subprocess, sys\n"+start)
-		check(t, os.CopyFS(dir, fstest.MapFS{"helper.py": {Data: []byte("import tqdm, part")}, "part.py": {}}))
-		m, err := importScript(t, dir, header+"python src/run.py")
-		check(t, err)
-		if !slices.Equal(m.inputs, []string{"helper.py", "part.py"}) || !slices.Equal(m.software.packages, []string{"tqdm"}) {
-			t.Errorf("%s: got the inputs %q and the packages %q", start, m.inputs, m.software.packages)
 		}
 	}
 }

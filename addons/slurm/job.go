@@ -45,9 +45,15 @@ func (t *translator) describe(ctx context.Context, m *Import, calls []call) {
 	t.addArguments(m, calls)
 	var names []string
 	for i, p := range programs {
-		t.findOwnCode(ctx, p)
 		t.followPaths(ctx, m, &programs[i], calls)
-		names = append(names, strings.Join(p.words(p.program), " "))
+		t.noteUnfollowed(&programs[i], programs)
+		if !p.started {
+			names = append(names, strings.Join(p.words(p.program), " "))
+			continue
+		}
+		for _, file := range p.paths {
+			t.addInput(m, file)
+		}
 	}
 	t.inferRequirements(first.program)
 	m.Program, m.software = strings.Join(names, ", "), t.software

@@ -59,6 +59,8 @@ def run_in_process(words: list[str], import_dirs: list[str]) -> None:
 
 def main(import_dirs: list[str]) -> None:
     import_dirs = [os.path.abspath(directory) for directory in import_dirs]
+    if import_dirs:  # for the scripts that a program starts
+        os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [*import_dirs, os.getenv("PYTHONPATH")]))
     groups = itertools.groupby(shlex.split(sys.argv[1]), lambda word: word == "&&")
     *earlier, last = [list(words) for is_separator, words in groups if not is_separator]
     for words in earlier:

@@ -46,9 +46,11 @@ func (c *call) words(name string) []string {
 	return []string{name}
 }
 
+// readPrograms returns the programs of the calls, followed by those that they start.
 func (t *translator) readPrograms(ctx context.Context, calls []call) (programs []program) {
 	seen := map[string]bool{}
-	for _, c := range calls {
+	for queue := slices.Clip(calls); len(queue) > 0; queue = queue[1:] {
+		c := queue[0]
 		if seen[c.program] {
 			continue
 		}
@@ -57,12 +59,14 @@ func (t *translator) readPrograms(ctx context.Context, calls []call) (programs [
 			t.obstacles.addf(c.line, "the tasks run more than %d different programs; import fewer tasks with --array", maxPrograms)
 			break
 		}
-		p, err := t.readProgram(ctx, c)
-		if err != nil {
+		switch p, err := t.readProgram(ctx, c); {
+		case c.started && (err != nil || !t.mayTravel(ctx, p)):
+		case err != nil:
 			t.obstacles.addf(c.line, "%v", err)
-			continue
+		default:
+			t.findOwnCode(ctx, &p)
+			programs, queue = append(programs, p), append(queue, p.startedCalls()...)
 		}
-		programs = append(programs, p)
 	}
 	return programs
 }
@@ -94,7 +98,7 @@ func (t *translator) readProgram(ctx context.Context, c call) (p program, err er
 	for _, dir := range t.importDirs {
 		dirs = append(dirs, t.local(dir))
 	}
-	if len(dirs) > 1 {
+	if len(dirs) > 1 && cpython.IsScript(p.file) {
 		err = t.Python.AddModules(ctx, p.Script, dirs, nil)
 	}
 	p.plain, p.paths = len(p.Files) == beside, []string{p.file}

@@ -114,6 +114,7 @@ type translator struct {
 	project    string            // the absolute path below which files may become inputs
 	omitted    map[string]bool   // paths that tasks may need, but that were not made inputs
 	copies     lineError         // says where srun starts several copies, if it does
+	usesCount  bool              // the script reads $SLURM_NTASKS
 	inputBytes uint64
 	software   software
 	notes      findings

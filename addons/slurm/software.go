@@ -99,10 +99,11 @@ func (t *translator) findRequirements(program string) {
 // only well-known packages, because a module that is private to the cluster may share its name with any public package.
 func (t *translator) inferRequirements(program string) {
 	s := &t.software
-	lacking := slices.ContainsFunc(s.imports, func(i cpython.Import) bool {
+	builtIn := func(i cpython.Import) bool {
 		stack := cpython.StackOf(i.Module)
-		return i.Certain && i.Module != "numpy" && (stack == cpython.Numpy || t.Python.Find(stack) == "")
-	})
+		return i.Module == "numpy" || stack != cpython.Numpy && t.Python.Find(stack) != ""
+	}
+	lacking := slices.ContainsFunc(s.imports, func(i cpython.Import) bool { return i.Certain && !builtIn(i) })
 	if !lacking && !s.native || len(s.packages) > 0 {
 		return
 	}
@@ -111,7 +112,7 @@ func (t *translator) inferRequirements(program string) {
 		return
 	}
 	for _, i := range s.imports {
-		if name := environments.Distribution(i.Module); environments.IsWellKnown(i.Module) && (lacking || i.Certain) {
+		if name := environments.Distribution(i.Module); environments.IsWellKnown(i.Module) && (lacking || i.Certain || builtIn(i)) {
 			s.packages = append(s.packages, name)
 			t.notes.addf(0, "The requirements are guessed from the imports. To get the Slurm cluster's versions, save the output of pip freeze there as requirements.txt, and import again.")
 		} else if i.Certain {
@@ -123,33 +124,31 @@ func (t *translator) inferRequirements(program string) {
 }
 
 // findOwnCode finds the local modules that a program imports through sys.path, or because its project is installed on
-// the cluster, and records its other imports. With requirements, the environment takes care of both.
-func (t *translator) findOwnCode(ctx context.Context, p program) {
+// the cluster, and records its other imports. With requirements, the environment is taken to install the project.
+func (t *translator) findOwnCode(ctx context.Context, p *program) {
 	s := &t.software
-	if p.file == "" {
-		t.checkCopies(nil)
-		return
-	}
-	dirs := environments.SourceDirs(append(scriptdirs.ImportDirs(p.Paths, t.local(p.home), t.local(p.dir)), t.Dir, t.project)...)
+	searched := scriptdirs.ImportDirs(p.Paths, t.local(p.home), t.local(p.dir))
+	dirs := environments.SourceDirs(append(searched, t.Dir, t.project)...)
 	whole := &cpython.Script{Name: p.Name, Files: maps.Clone(p.Files)}
-	if t.Python.AddModules(ctx, whole, dirs, cpython.Portable) != nil {
+	if !cpython.IsScript(p.file) || t.Python.AddModules(ctx, whole, dirs, cpython.Portable) != nil {
 		t.checkCopies(nil)
 		return // running the job will name what is missing
 	}
-	t.checkCopies(whole.Files)
+	t.checkCopies(whole)
 	if whole.Foreign {
 		s.native = true
-		t.notes.addf(p.line, "the program seems to run other programs or machine code, so it needs an environment; list what they need under inputs: and requirements:, and read a task's stderr, since their failures may go unnoticed")
-	}
-	if s.file != "" || len(s.packages) > 0 {
-		return
+		t.notes.addf(p.line, "the program seems to run other programs or machine code, so it needs an environment; list what they need under inputs: and requirements:, and read a task's stderr, since their failures may go unnoticed. If it never does, and needs no packages, remove requirements: from the job file")
 	}
 	for _, file := range slices.Sorted(maps.Keys(whole.Files)) {
 		local := environments.FindLocal(cpython.TopModule(file), dirs...)
 		_, known := p.Files[file]
-		if name := fsutil.Relative(t.Dir, local); !known && local != "" && !slices.Contains(s.own, name) {
+		switch name := fsutil.Relative(t.Dir, local); {
+		case known || local == "" || slices.Contains(s.own, name):
+		case s.file == "" && len(s.packages) == 0:
 			s.own = append(s.own, name)
 			t.notes.addf(p.line, "local code that the program imports from another directory, such as %s, is listed under packages:, and is public on a cluster", show(name))
+		case slices.Contains(searched, filepath.Dir(local)): // running the job finds these, unless it reads only the launcher
+			p.paths = append(p.paths, path.Join(t.fromLocal(filepath.Dir(local)), file))
 		}
 	}
 	p.Facts = whole.Facts

@@ -42,6 +42,8 @@ func TestImportsBecomeRequirements(t *testing.T) {
 		{"import tqdm", "requirements.txt", `requirements: "requirements.txt"`},
 		{"import os; os.system('ls')", "", "requirements: {native: true}"},
 		{"import numpy, ctypes; ctypes.CDLL('a.so')\ntry: import torch\nexcept ImportError: pass", "", `requirements: ["numpy"]`},
+		{"try: import numpy\nexcept ImportError: os.system('ls')", "", `requirements: ["numpy"]`},
+		{"if sys.argv[1:]: os.system('ls')", "", "remove requirements:"},
 		{"import subprocess; subprocess.TimeoutExpired", "", "run.py\"\nenv"},
 		{"import tqdm", "pylock.toml", `requirements: "pylock.toml"`},
 		{"import tqdm, emcee", "emcee.py", `requirements: ["tqdm"]`},

@@ -371,6 +371,7 @@ func (use reference) check(s *shell, args []string) error {
 			return unsupported(use.text)
 		}
 	}
+	s.usesCount = s.usesCount || name == "SLURM_NTASKS"
 	if slices.Contains(jobIDVariables, name) {
 		s.notes.addf(s.line, jobIDNote)
 	}

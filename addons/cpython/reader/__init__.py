@@ -29,6 +29,7 @@ def describe(project: Project) -> dict[str, object]:
         "Arguments": options.declared(sources),
         "Paths": tracer.paths(),
         "Literals": sorted(tracer.literals),
+        "Commands": sorted(tracer.commands),
         **habits.describe(sources),
     }
 

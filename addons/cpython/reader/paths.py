@@ -12,6 +12,7 @@ import posixpath
 import re
 from collections.abc import Iterable
 
+from .habits import FOREIGN
 from .options import destination
 from .source import FUNCTIONS, Source, keywords, last_name, text
 
@@ -121,8 +122,10 @@ class Tracer:
         self.loose: dict[str, set[str]] = {}  # strings whose use is unknown, with the names around them
         self.defaults: dict[str, set[str]] = {}  # by the name of their option or parameter
         self.literals: set[str] = set()
+        self.commands: set[str] = set()
         self.moves = False
 
+        self._lists: dict[object, list[str]] = {}  # as command lines, by their nodes and by the names that they get
         self._shared: dict[str, list[str]] = {}  # attributes and the globals of all modules, by their last names
         self._results: dict[str, list[str]] = {}  # of functions, by their names
         self._untraced: dict[str, list[tuple[ast.FunctionDef | ast.AsyncFunctionDef, Scope]]] = {}
@@ -337,9 +340,15 @@ class Tracer:
                 self.mention(self.value(item), text(key))
             return UNKNOWN
         parts = [self.value(part) for part in ast.iter_child_nodes(node) if part._fields]
+        if isinstance(node, (ast.List, ast.Tuple)):
+            self.keep_list(node, joined(" ", parts))
         chooses = isinstance(node, (ast.IfExp, ast.BoolOp))
         self.mention(itertools.chain(*parts), self._target if chooses else "")
         return either(*parts[1:]) if isinstance(node, ast.IfExp) else UNKNOWN
+
+    def keep_list(self, node: ast.AST, lines: list[str]) -> None:
+        for key in (node, self._target or node):
+            self._lists.setdefault(key, []).extend(lines)
 
     def call(self, node: ast.Call) -> list[str]:
         name, function = last_name(node), node.func
@@ -355,6 +364,11 @@ class Tracer:
             return self.result_of(name)
         if not args or isinstance(function, ast.Attribute) and self.is_path_method(function, receiver, args[0]):
             args.insert(0, receiver)
+        if name == "split":
+            self.keep_list(node, receiver + args[0])
+        if arguments and FOREIGN.fullmatch(self._scope.source.full_name(function)):
+            for part in ast.walk(arguments[0]):
+                self.commands.update(args[0], self._lists.get(part.id if isinstance(part, ast.Name) else part, ()))
         if name == "format":
             self.mention(itertools.chain(*args))
             return receiver
