@@ -164,7 +164,7 @@ func (a *Assembly) openAPI() {
 		Name: id.Node, Node: a.Node, NotYet: a.members.NotYet, Client: p.Peers.Client(), Shared: p.Networks, Patience: patience,
 	})
 	signed := requests.New(requests.Config{
-		Cluster: id.Cluster, Node: a.Node, Dispatch: a.dispatch, Members: a.members, Public: public, Archive: released, Forward: forwarder, LogKey: log.Key,
+		Cluster: id.Cluster, Node: a.Node, Dispatch: a.dispatch, Members: a.members, Public: public, Archive: released, Views: reader, Forward: forwarder, LogKey: log.Key,
 		Patience: patience, Inspect: p.Inspect, Refusal: a.refusal, Logger: logger,
 	})
 	up, uploaded := p.Uploads, a.blobs.Uploads()
@@ -173,6 +173,7 @@ func (a *Assembly) openAPI() {
 	up.Public.CheckRoom, up.Outputs.CheckRoom, up.Refused = monitor.CheckRoom, monitor.CheckRoom, monitor.NoteRefusal
 	up.Repairs = outputs
 	receiver := uploads.New(up)
+	signed.Upload = receiver.PutFor
 	a.api = httpapi.New(httpapi.Config{
 		Node: a.Node, Dispatch: a.dispatch, Log: log, Members: a.members, Public: public, Outputs: uploaded, DirectPublic: up.Public.Direct,
 		Views: reader, Forward: forwarder, Requests: signed, Uploads: receiver,

@@ -87,6 +87,10 @@ func Counted(s *task.JobSpec) charter.Job {
 		c.Inputs += uint64(s.Split.Lines.Size)
 		c.Reads += uint64(s.Split.Lines.Size) / max(1, s.Split.Lines.Tasks)
 	}
+	if t := s.Split.Table; s.Split.Kind == task.SplitTable {
+		c.Inputs += t.Sizes.Stored
+		c.Reads += t.Sizes.Read / max(1, t.Rows)
+	}
 	return c
 }
 

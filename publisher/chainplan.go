@@ -82,6 +82,7 @@ type PlanOptions struct {
 	Python   cpython.Tools                    // used for every step that has no tools of its own
 	Try      TryTask                          // measures calls for ChunkAuto; if nil, they are not packed
 	Find     FindJob                          // nil means that the job runs on this machine, and cannot depend on a cluster's jobs
+	Results  func() (Source, error)           // returns the cluster whose results input columns may name; may be nil
 	Progress func(read, all int64)            // may be nil
 	Warn     func(format string, args ...any) // receives the plan's warnings; may be nil
 
@@ -97,7 +98,7 @@ func (c *ChainFile) PlanWith(ctx context.Context, o PlanOptions) (*ChainPlan, er
 	own.Steps, own.names = nil, map[*JobFile]string{}
 	for _, f := range c.Steps {
 		step := *f
-		step.try = o.Try
+		step.try, step.results = o.Try, o.Results
 		if reflect.ValueOf(step.Python).IsZero() {
 			step.Python = o.Python
 		}

@@ -26,6 +26,8 @@ type CommandLine struct {
 	Inputs  []string
 	Stdin   string
 
+	InputColumns []string // COLUMN or COLUMN=PATH: the columns of Table that name input files
+
 	Packages []string // for Python
 	Runtime  string
 	Python   cpython.Tools // for reading a script if this machine has no python3
@@ -146,6 +148,10 @@ func (c CommandLine) keys() any {
 			path = filepath.Base(path)
 		}
 		inputs = append(inputs, object{"file": file, "path": filepath.ToSlash(path)})
+	}
+	for _, written := range c.InputColumns {
+		column, path, _ := strings.Cut(written, "=")
+		inputs = append(inputs, object{"column": column, "path": cmp.Or(path, column)})
 	}
 	keys["inputs"] = inputs
 	if c.Stdin != "" {

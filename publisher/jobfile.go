@@ -85,6 +85,8 @@ type JobFile struct {
 	foreign   bool               // it is YAML about something else
 	noDirs    bool               // mkdir is an empty list, so directories beside the script are ignored
 	try       TryTask
+	results   func() (Source, error) // see PlanOptions
+	columns   []task.Column          // the input columns, as listed under inputs
 }
 
 // InputFile is a file that every task finds at /in/Path.

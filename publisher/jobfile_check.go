@@ -145,6 +145,48 @@ func (f *JobFile) fail(key, format string, args ...any) error {
 	return reporter{f}.Reject(key, err, f.written(key)+": "+err.Error())
 }
 
+// inputColumns takes the entries that name a column out of the list of inputs.
+func (r *yamlReader) inputColumns(n *yaml.Node, f *JobFile) {
+	if n == nil || n.Kind != yaml.SequenceNode {
+		return
+	}
+	n.Content = slices.DeleteFunc(n.Content, func(entry *yaml.Node) bool {
+		if entry.Kind != yaml.MappingNode || !hasKey(entry, "column") {
+			return false
+		}
+		k := r.keys("inputs", entry, "{path: ligand.pdbqt, column: ligand}", "path", "column")
+		name := r.Text("inputs.column", k["column"], "ligand")
+		switch t := f.Split.Table; {
+		case f.Split.Kind != task.SplitTable:
+			r.Fail(entry, "inputs: the column %q needs a table; add split.table, or --table on the command line", clip(name))
+		case t != nil && (!slices.Contains(t.read.Names(), name) || slices.ContainsFunc(f.columns, func(c task.Column) bool { return c.Name == name })):
+			r.Fail(entry, "inputs: the column %q is unknown or named twice; the table has %s", clip(name), strings.Join(t.read.Names(), ", "))
+		case t != nil:
+			f.columns = append(f.columns, task.Column{Name: name, Input: cmp.Or(r.Text("inputs.path", k["path"], "ligand.pdbqt"), name)})
+			t.read.MarkInputs(f.columns)
+		}
+		return true
+	})
+}
+
+func hasKey(mapping *yaml.Node, name string) bool {
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		if pair[0].Value == name {
+			return true
+		}
+	}
+	return false
+}
+
+// splitPaths returns the paths under /in of the files that differ between tasks. Some may be empty.
+func (f *JobFile) splitPaths() []string {
+	paths := []string{f.Split.Lines.Path}
+	for _, c := range f.columns {
+		paths = append(paths, c.Input)
+	}
+	return paths
+}
+
 // inputs takes each input as a path, which is also its name under /in, or as a mapping of both.
 func (r *yamlReader) inputs(key string, n *yaml.Node) []InputFile {
 	var out []InputFile
@@ -171,6 +213,10 @@ func (r *yamlReader) inputs(key string, n *yaml.Node) []InputFile {
 func (r *yamlReader) stdin(n *yaml.Node, f *JobFile) {
 	name := r.file("stdin", n, "records.txt")
 	if name == "" {
+		return
+	}
+	f.Stdin = strings.TrimPrefix(name, "/in/")
+	if slices.Contains(f.splitPaths(), f.Stdin) {
 		return
 	}
 	known := append([]InputFile{{Path: f.Split.Lines.Path, File: f.Split.Lines.File}}, f.Inputs...)

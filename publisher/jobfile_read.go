@@ -81,9 +81,10 @@ func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	f.Env = r.env(k["env"])
 	f.Mkdir = r.Texts("mkdir", k["mkdir"], "[results, logs]")
 	f.noDirs = k["mkdir"] != nil && len(f.Mkdir) == 0
-	f.Inputs = r.inputFiles("inputs", k["inputs"], f, task.MaxArchiveFiles)
 	r.step(k, f)
 	f.Split = r.split(k["split"], f)
+	r.inputColumns(k["inputs"], f)
+	f.Inputs = r.inputFiles("inputs", k["inputs"], f, task.MaxArchiveFiles)
 	f.ChunkSize = r.chunkSize(k["chunksize"], f)
 	r.stdin(k["stdin"], f)
 	f.Limits = r.limits("limits", k["limits"], f.defaultLimits())

@@ -2,10 +2,10 @@ package publisher
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher/software"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // job describes the job to the add-ons.
@@ -14,7 +14,7 @@ func (f *JobFile) job() *software.Job {
 		Reporter: reporter{f}, Path: f.Path, Dir: f.Dir, Gather: f.Gather, Invocation: f.invocation,
 		Main: software.Program{Key: "program", Name: f.Program, Module: f.Module, Command: f.Command, Args: f.Args, Inputs: softwareInputs(f.Inputs)},
 		Env:  f.Env, Mkdir: f.Mkdir, NoDirs: f.noDirs, Grid: f.Split.Grid, Values: f.values(), Tasks: f.taskWords, Calls: f.ChunkSize != 0,
-		InheritsInputs: f.InheritsInputs, OtherInputs: f.OtherInputs,
+		SplitInputs: slices.DeleteFunc(f.splitPaths(), func(path string) bool { return path == "" }), InheritsInputs: f.InheritsInputs, OtherInputs: f.OtherInputs,
 		Image: f.Image, ImageVersion: f.ImageVersion, Packages: f.Packages, Runtime: f.Runtime, Python: f.Python,
 		Requirements: software.Requirements(f.Requirements), Environments: software.EnvironmentTools(f.Environments),
 	}
@@ -26,9 +26,6 @@ func (f *JobFile) job() *software.Job {
 	}
 	if f.Compare != nil {
 		j.Compare = software.Program{Key: "compare.program", Name: f.Compare.Program, Args: f.Compare.Args}
-	}
-	if f.Split.Kind == task.SplitLines {
-		j.Lines = f.Split.Lines.Path
 	}
 	if f.Step != nil {
 		for _, after := range f.Step.After {

@@ -206,7 +206,9 @@ func (s *SplitFile) split() task.Split {
 
 // addPages adds the pages of a sealed table, and their list.
 func (p *Plan) addPages(name string, t *params.Table) {
+	var pages []Blob
 	for _, b := range t.Blobs {
-		p.add(memoryBlob("table "+name, "", b))
+		pages = append(pages, memoryBlob("table "+name, "", b))
 	}
+	p.add(pages...)
 }

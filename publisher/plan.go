@@ -70,6 +70,7 @@ type planner struct {
 	JobFile
 	memo        software.Memo
 	environment *software.Environment // set by chooseSoftware, if the job needs one
+	cells       []Blob                // the files in its input columns
 }
 
 func (f *JobFile) planner(memo software.Memo) *planner {
@@ -86,6 +87,9 @@ func clone[T any](p *T) *T {
 }
 
 func (pl *planner) plan(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
+	if err := pl.readCells(ctx); err != nil {
+		return nil, err
+	}
 	if err := pl.chooseSoftware(ctx); err != nil {
 		return nil, err
 	}
@@ -110,6 +114,7 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 	}
 	if t := pl.Split.Table; t != nil {
 		p.addPages(t.File, &t.read)
+		p.add(pl.cells...)
 	}
 	// What can be told at once comes before files are read, which may take an hour.
 	lines, err := pl.openLines()
@@ -161,9 +166,13 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 
 // add keeps a blob unless its bytes are there already.
 func (p *Plan) add(blobs ...Blob) {
+	known := map[task.Digest]bool{}
+	for _, b := range p.Blobs {
+		known[b.Digest] = true
+	}
 	for _, b := range blobs {
-		if !slices.ContainsFunc(p.Blobs, func(known Blob) bool { return known.Digest == b.Digest }) {
-			p.Blobs = append(p.Blobs, b)
+		if !known[b.Digest] {
+			known[b.Digest], p.Blobs = true, append(p.Blobs, b)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func (pl *planner) planTaskInputs(ctx context.Context, p *Plan, count counter) (
 
 // checkPackedPaths applies the rules for paths that coordinators cannot check, because they never open an archive.
 func (pl *planner) checkPackedPaths(packed []InputFile, listed []task.Input) error {
-	paths := []string{pl.Split.Lines.Path}
+	paths := pl.splitPaths()
 	if pl.Proof != nil {
 		paths = append(paths, task.ProofDir)
 	}

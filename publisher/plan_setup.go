@@ -15,7 +15,7 @@ import (
 
 // planSetup gives the job its variables and directories. The inputs must have been planned.
 func (pl *planner) planSetup(ctx context.Context, p *Plan, archive string) error {
-	inputs := []string{pl.Split.Lines.Path}
+	inputs := pl.splitPaths()
 	for _, in := range pl.Inputs {
 		inputs = append(inputs, in.Path)
 	}

@@ -118,6 +118,7 @@ type Blob struct {
 	Size   int64
 	What   string // for people: "input digits.csv", "program train.wasm"
 	File   string // path of the local file that it is made of; "" where it is made of none
+	Result bool   // it is an output that the cluster already has, and is not uploaded
 
 	open func(ctx context.Context) (io.ReadCloser, error)
 }

@@ -128,6 +128,8 @@ type TableText struct {
 	Rows    uint64      `json:"rows"`
 	Index   task.Digest `json:"index"`
 	PerTask uint32      `json:"per_task,omitempty"` // of a packed job
+
+	Inputs map[string]string `json:"inputs,omitempty"` // the path under /in for each input column
 }
 
 // RangeText is a task.Range.
@@ -251,6 +253,12 @@ func newSplitText(s *task.Split) SplitText {
 		t.Lines = new(LinesText(s.Lines))
 	case task.SplitTable:
 		t.Table = &TableText{Rows: s.Table.Rows, Index: s.Table.Index, PerTask: s.Table.PerTask}
+		for _, c := range s.InputColumns() {
+			if t.Table.Inputs == nil {
+				t.Table.Inputs = map[string]string{}
+			}
+			t.Table.Inputs[c.Name] = c.Input
+		}
 		for _, c := range s.Table.Columns {
 			t.Table.Columns = append(t.Table.Columns, c.Name)
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/publisher/params"
@@ -119,6 +118,7 @@ func (p *Plan) Extension(rows []table.Row, more task.Split, blobs table.Blobs) (
 		return x, err
 	}
 	all, have := params.NewTable(names), map[string][]uint64{}
+	all.MarkInputs(p.Spec.Split.InputColumns())
 	packing := slices.MaxFunc(rows, func(a, b table.Row) int { return cmp.Compare(a.Spec.PerTask(), b.Spec.PerTask()) }).Spec
 	if p.Spec.Continues.IsZero() || !slices.Equal(p.Spec.Args, packing.Args) { // only a retry has smaller tasks than it could
 		packing = &p.Spec
@@ -129,7 +129,7 @@ func (p *Plan) Extension(rows []table.Row, more task.Split, blobs table.Blobs) (
 	}
 	unused := divideUp(max(firstUnusedPoint(rows), uint64(len(rows))), size) * size
 	for k, point := range slices.Concat(pointsOf(rows), points) {
-		values, err := valuesOf(point, names)
+		values, err := cellsOf(point, &all, k >= len(rows))
 		if err != nil {
 			return x, err
 		}
@@ -153,7 +153,9 @@ func (p *Plan) Extension(rows []table.Row, more task.Split, blobs table.Blobs) (
 		return x, errLargeSweep
 	}
 	if len(next.Spec.Only) > 0 {
-		all.Seal()
+		if err := all.SealFiles(); err != nil {
+			return x, err
+		}
 		next.Spec.Split = task.Split{Kind: task.SplitTable, Table: &all.Table}
 		next.addPages("of the sweep", &all)
 		x.Plans = []*Plan{next}
@@ -207,18 +209,6 @@ func pointsOf(rows []table.Row) []table.Fields {
 		points[i] = rows[i].Parameters
 	}
 	return points
-}
-
-func valuesOf(point table.Fields, names []string) ([]string, error) {
-	values := make([]string, len(names))
-	for _, f := range point {
-		k := slices.Index(names, f.Name)
-		if k < 0 {
-			return nil, fmt.Errorf("the job has no parameter %s; it has %s", f.Name, strings.Join(names, ", "))
-		}
-		values[k] = f.Text
-	}
-	return values, nil
 }
 
 // rowsOf lists the points of a split, after checking it with the settings of an earlier job.

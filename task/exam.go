@@ -85,7 +85,7 @@ func (s *JobSpec) has(name string) bool {
 	is := func(path string) bool {
 		return strings.EqualFold(path, name) || folderOf(strings.ToLower(name), strings.ToLower(path))
 	}
-	return s.Split.Kind == SplitLines && is(s.Split.Lines.Path) || slices.ContainsFunc(s.Inputs, func(in Input) bool { return is(in.Path) })
+	return slices.ContainsFunc(s.Split.paths(), is) || slices.ContainsFunc(s.Inputs, func(in Input) bool { return is(in.Path) })
 }
 
 // Compare is the program that says whether two results of a task are equal enough, where their bytes differ. It finds

@@ -169,7 +169,7 @@ func (s *JobSpec) Validate() error {
 func (s *JobSpec) Mistakes() iter.Seq[error] {
 	return func(yield func(error) bool) {
 		for _, part := range []func() error{
-			s.validateHead, s.validateSplit, s.validatePacking, s.validateInputs, s.validateStdin, s.Check.validate,
+			s.validateHead, s.validateSplit, s.validatePacking, s.validateInputColumns, s.validateInputs, s.validateStdin, s.Check.validate,
 			func() error { return s.Limits.validate("limits") },
 			func() error { return validateArgs("args", s.Args, s.Split.placeholders()) },
 			func() error { return s.Prove.validate(s) },

@@ -31,12 +31,17 @@ type Table struct {
 
 	PerTask uint32 `msgpack:"k,omitempty" since:"3"` // rows in each task of a packed job; 0 means one
 	PerPage uint32 `msgpack:"p,omitempty" since:"3"` // rows in each page, a multiple of PerTask; 0 means RowsPerPage
+
+	Sizes FileSizes `msgpack:"z,omitempty" since:"4"` // of the files in its input columns
 }
 
 // Column is one parameter of a table.
 type Column struct {
 	Name  string `msgpack:"n"`
 	Width uint16 `msgpack:"w"` // bytes of its longest value, by which arguments are bounded before any page is read
+
+	// Input makes it an input column: its values are Cells, and each task finds its row's file at this path under /in.
+	Input string `msgpack:"i,omitempty" since:"4"`
 }
 
 func (t *Table) validate() error {
@@ -121,6 +126,11 @@ func (t *Table) decodeRow(line []byte) ([]string, error) {
 	for k, c := range t.Columns {
 		if len(values[k]) > int(c.Width) || !printableValue(values[k]) {
 			return nil, fmt.Errorf("%w: the value of %s is not printable text of at most %d bytes", ErrBadIndex, c.Name, c.Width)
+		}
+		if c.Input != "" && values[k] != "" {
+			if _, ok := ParseCell(values[k]); !ok {
+				return nil, fmt.Errorf("%w: the value of %s does not name a file", ErrBadIndex, c.Name)
+			}
 		}
 	}
 	return values, nil

@@ -40,14 +40,17 @@ func (s *Split) Index() Digest {
 }
 
 // paths are those of the inputs that the split gives a task.
-func (s *Split) paths() []string {
+func (s *Split) paths() (paths []string) {
 	if s.Kind == SplitLines {
 		return []string{s.Lines.Path}
 	}
 	if s.Kind == SplitTable && s.Table != nil && s.Table.PerTask > 1 {
 		return []string{CallsInput}
 	}
-	return nil
+	for _, c := range s.InputColumns() {
+		paths = append(paths, c.Input)
+	}
+	return paths
 }
 
 // Range covers the integers From ≤ x < To. Task i covers Step of them, from From + i·Step; the last one may cover
@@ -252,7 +255,7 @@ func (s *Split) placeholders() []placeholder {
 			break
 		}
 		for _, c := range s.Table.Columns {
-			known = append(known, placeholder{c.Name, int(c.Width)})
+			known = append(known, placeholder{c.Name, int(c.Width) + len(c.Input)})
 		}
 	}
 	return known
@@ -287,7 +290,11 @@ func (s *Split) value(name string, i uint64, row []string) argValue {
 			i /= n
 		}
 	case SplitTable:
-		return argValue{text: row[slices.IndexFunc(s.Table.Columns, func(c Column) bool { return c.Name == name })]}
+		k := slices.IndexFunc(s.Table.Columns, func(c Column) bool { return c.Name == name })
+		if path := s.Table.Columns[k].Input; path != "" && row[k] != "" {
+			return argValue{text: "/in/" + path}
+		}
+		return argValue{text: row[k]}
 	}
 	return argValue{}
 }
@@ -318,7 +325,9 @@ func (s *JobSpec) splitTask(t *Task, page []byte) (err error) {
 	var row []string
 	switch s.Split.Kind {
 	case SplitTable:
-		row, err = s.Split.Table.row(point, page)
+		if row, err = s.Split.Table.row(point, page); err == nil {
+			s.Split.Table.addFiles(t, row)
+		}
 	case SplitLines:
 		var lines InputRange
 		lines, err = lineRange(&s.Split.Lines, point, page)

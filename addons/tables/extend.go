@@ -2,6 +2,7 @@ package tables
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -38,7 +39,7 @@ func (c *ExtendCommand) Run(a *app, watch WatchFunc) error {
 		more, blobs = plan.Spec.Split, files.Blobs(a.Context)
 	} else if c.asksForPackages() {
 		return terminal.Usagef("new values run with the sweep's own packages; to change those, extend it with a job file")
-	} else if more, blobs, err = c.given(a); err != nil {
+	} else if more, blobs, err = c.given(a, plan); err != nil {
 		return err
 	} else if more.Kind == task.SplitGrid {
 		doubts = params.Doubts(c.Points)
@@ -65,8 +66,8 @@ func (c *ExtendCommand) Run(a *app, watch WatchFunc) error {
 	return c.submit(a, s, sw, x.Plans, what, append(x.Notes, sw.warnings(plan)...), watch)
 }
 
-// given reads points from the command line, or from the table that it names.
-func (c *ExtendCommand) given(a *app) (task.Split, table.Blobs, error) {
+// given reads points from the command line, or from the table that it names. The plan gets the files in its input columns.
+func (c *ExtendCommand) given(a *app, plan *publisher.Plan) (task.Split, table.Blobs, error) {
 	grid, _, err := params.ParseGrid(c.Points)
 	switch {
 	case err != nil:
@@ -87,6 +88,10 @@ func (c *ExtendCommand) given(a *app) (task.Split, table.Blobs, error) {
 	}
 	for _, note := range t.Notes {
 		a.Warn("%s: %s", name, note)
+	}
+	cells := publisher.CellReader{Dir: filepath.Dir(name), Results: c.Results(a)}
+	if t, plan.Blobs, err = cells.Read(a.Context, &t, plan.Spec.Split.InputColumns()); err != nil {
+		return task.Split{}, nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return task.Split{Kind: task.SplitTable, Table: &t.Table}, t.Blob, nil
 }

@@ -167,6 +167,7 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 			"fill": fill, "atmost": atMost, "grid": grid, "says": says, "further": further, "served": served, "fields": fields,
 			"spoil": spoil, "unbase64": unbase64,
 			"certificates": certificates,
+			"expand":       expandFile,
 			"routes":       routes,
 			"online":       online,
 			"interrupt":    interrupt,
@@ -397,4 +398,9 @@ func field(ts *testscript.TestScript, _ bool, args []string) {
 		text = regexp.MustCompile(args[2]).FindString(text)
 	}
 	ts.Setenv(args[1], text)
+}
+
+// expand FROM TO copies a file, and fills in the script's variables.
+func expandFile(ts *testscript.TestScript, _ bool, args []string) {
+	ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(os.Expand(ts.ReadFile(args[0]), ts.Getenv)), 0o644))
 }

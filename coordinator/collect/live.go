@@ -25,7 +25,7 @@ const (
 
 	maxListBytes  = 1 << 20  // of a list of outputs: 1,026 names of 255 bytes
 	maxIndexBytes = 8 << 20  // of the list of an index's pages
-	maxPageBytes  = 8 << 20  // of a reduction's page
+	maxPageBytes  = 8 << 20  // of a reduction's page, or a table's
 	maxSplitPage  = 64 << 20 // of any page that can be dispatched
 
 	// eachRead is what a read costs beside its bytes, in bytes.
@@ -221,6 +221,15 @@ func (c *walk) readAll(ctx context.Context, read func(context.Context, task.Dige
 type index struct {
 	level uint8
 	list  task.Digest
+	files *task.Table // if the files in its input columns are needed too
+}
+
+// withInputs returns the index of a level, for a job whose inputs are needed.
+func withInputs(spec *task.JobSpec, level uint8, list task.Digest) index {
+	if level > 0 || len(spec.Split.InputColumns()) == 0 {
+		return index{level: level, list: list}
+	}
+	return index{list: list, files: spec.Split.Table}
 }
 
 // gatherJobs finds programs, inputs, and indexes with what their pages name.
@@ -238,7 +247,7 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 		for spec := range s.Chains.Unfinished() {
 			state.InputDigests(spec, l.public.add)
 			if list := spec.Split.Index(); !list.IsZero() {
-				indexes = append(indexes, index{0, list})
+				indexes = append(indexes, withInputs(spec, 0, list))
 			}
 		}
 	})
@@ -253,22 +262,24 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 				if kept {
 					state.InputDigests(spec, l.public.add)
 				}
-				if kept && spec.HasIndex(0) || state.KeepsIndex(spec) && !s.Forgotten(n) {
-					indexes = append(indexes, index{0, spec.Split.Index()})
+				if kept && spec.HasIndex(0) {
+					indexes = append(indexes, withInputs(spec, 0, spec.Split.Index()))
+				} else if state.KeepsIndex(spec) && !s.Forgotten(n) {
+					indexes = append(indexes, index{list: spec.Split.Index()})
 				}
 				return
 			}
 			state.InputDigests(spec, l.public.add)
 			for _, id := range j.Stages {
 				if st := s.Stage(id); !st.Index.IsZero() {
-					indexes = append(indexes, index{st.Level, st.Index})
+					indexes = append(indexes, withInputs(spec, st.Level, st.Index))
 				}
 			}
 		})
 	}
 	for _, x := range indexes {
 		sizes := anySize
-		if x.level == 0 {
+		if x.level == 0 && x.files == nil {
 			sizes.most = maxSplitPage
 		}
 		if err := l.spare(&l.public, sizes, c.addIndex(ctx, l, x)); err != nil {
@@ -290,24 +301,36 @@ func (c *walk) addIndex(ctx context.Context, l *live, x index) error {
 			return fmt.Errorf("index %s: %w", x.list, err)
 		}
 		l.public.add(digest)
-		if x.level == 0 {
-			continue // a page of lines or rows names no blob
+		if x.level == 0 && x.files == nil {
+			continue // the page names no blob
 		}
 		b, err := c.readAll(ctx, c.read.Public.ReadAll, "index page", digest, maxPageBytes)
 		if err != nil {
 			return err
 		}
-		page, err := task.DecodeReducePage(b)
-		if err != nil {
+		if err := x.addNamed(&l.public, b); err != nil {
 			return fmt.Errorf("index page %s: %w", digest, err)
-		}
-		for _, in := range page.Inputs {
-			for _, f := range in.Outputs {
-				l.public.add(f.Digest)
-			}
 		}
 	}
 	return nil
+}
+
+// addNamed adds the blobs that one of the index's pages names.
+func (x index) addNamed(to *set, b []byte) error {
+	if x.files != nil {
+		files, _, err := x.files.Files(b)
+		for _, f := range files {
+			to.add(f.Blob)
+		}
+		return err
+	}
+	page, err := task.DecodeReducePage(b)
+	for _, in := range page.Inputs {
+		for _, f := range in.Outputs {
+			to.add(f.Digest)
+		}
+	}
+	return err
 }
 
 // gatherSealed adds what was sealed since the last round.

@@ -2,6 +2,7 @@
 package inventory
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -200,11 +201,29 @@ func (w *walker) inputs(ctx context.Context, spec *task.JobSpec, what string, sp
 		add(spec.Split.Lines.Blob, spec.Split.Lines.Size, what+"its split.lines file")
 	}
 	if spec.Split.Kind == task.SplitLines || spec.Split.Kind == task.SplitTable {
-		if err := w.index(ctx, spec.Split.Index(), Origin{}, what, spent && !state.KeepsIndex(spec)); err != nil {
+		pages, err := w.pages(ctx, spec.Split.Index(), what, spent && !state.KeepsIndex(spec))
+		if len(spec.Split.InputColumns()) == 0 {
+			need, pages = append(need, pages...), nil
+		}
+		for some := range slices.Chunk(pages, group) {
+			err = cmp.Or(err, w.lib.Open(ctx, some, func(_ int, b []byte) error {
+				files, _, err := spec.Split.Table.Files(b)
+				for _, f := range files {
+					add(f.Blob, f.Size, what+"its input "+f.Name)
+				}
+				return err
+			}))
+		}
+		if err != nil {
 			return err
 		}
 	}
-	return w.lib.Take(ctx, need)
+	for some := range slices.Chunk(need, group) {
+		if err := w.lib.Take(ctx, some); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (w *walker) job(ctx context.Context, n task.JobNumber) error {
@@ -230,10 +249,8 @@ func (w *walker) job(ctx context.Context, n task.JobNumber) error {
 	return nil
 }
 
-// index takes the pages that describe the tasks of a level, and the outputs that the pages of a reduction name:
-// volunteers fetch those as inputs.
-func (w *walker) index(ctx context.Context, list task.Digest, of Origin, what string, spent bool) error {
-	var pages []Needed
+// pages takes the list of an index, and returns the pages that it names.
+func (w *walker) pages(ctx context.Context, list task.Digest, what string, spent bool) (pages []Needed, _ error) {
 	first := []Needed{{Area: Public, Digest: list, Size: UnknownSize, For: what + "its index", Spent: spent}}
 	err := w.lib.Open(ctx, first, func(_ int, b []byte) error {
 		for i := range uint64(len(b) / len(task.Digest{})) {
@@ -245,16 +262,17 @@ func (w *walker) index(ctx context.Context, list task.Digest, of Origin, what st
 		}
 		return nil
 	})
+	return pages, err
+}
+
+// index takes the pages that describe the tasks of a reduction's level, and the outputs that they name: volunteers
+// fetch those as inputs.
+func (w *walker) index(ctx context.Context, list task.Digest, of Origin, what string, spent bool) error {
+	pages, err := w.pages(ctx, list, what, spent)
 	if err != nil {
 		return err
 	}
 	for some := range slices.Chunk(pages, group) {
-		if of.Level == 0 {
-			if err := w.lib.Take(ctx, some); err != nil {
-				return err
-			}
-			continue
-		}
 		var need []Needed
 		err := w.lib.Open(ctx, some, func(_ int, b []byte) error {
 			p, err := task.DecodeReducePage(b)

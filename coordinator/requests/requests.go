@@ -7,6 +7,7 @@ package requests
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
@@ -20,6 +21,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/coordinator/forward"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -57,6 +59,8 @@ type Config struct {
 	Members  Members
 	Public   Store
 	Archive  *archive.Archive
+	Views    *views.Reader
+	Upload   func(ctx context.Context, by task.Key, digest task.Digest, size int64, r io.Reader) error // stores a public blob within an account's quota; may be set after New
 	LogKey   func() (string, error)
 	Checks   Checks // may be set after New, but before the first request
 	Forward  *forward.Forwarder

@@ -255,6 +255,7 @@ func (j *submission) checkTable() error {
 		return err
 	}
 	var pages []task.Digest
+	var contents [][]byte
 	size := 0
 	for k := range j.spec.Pages(0) {
 		b, err := page(k)
@@ -271,12 +272,12 @@ func (j *submission) checkTable() error {
 		if err := j.checkJoiners(b); err != nil {
 			return err
 		}
-		pages = append(pages, task.Sum(b))
+		pages, contents = append(pages, task.Sum(b)), append(contents, b)
 	}
 	if task.Sum(task.EncodeIndex(pages)) != j.spec.Split.Index() {
 		return protocol.Refuse(protocol.CodeInvalid, "split.table: its index lists more than the expected %d pages", len(pages))
 	}
-	return nil
+	return j.checkCells(contents)
 }
 
 // checkJoiners rejects a page of a table from which an older member could not create tasks.

@@ -98,6 +98,22 @@ func (s *Server) ServeBlob(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
+// PutFor stores a public blob on behalf of a publisher, within the same limits as its uploads.
+func (s *Server) PutFor(ctx context.Context, key task.Key, digest task.Digest, size int64, r io.Reader) error {
+	var by untrusted
+	s.Node.View(func(v *state.State) {
+		if v.Registry.Guest(key) {
+			by.account = key
+		}
+	})
+	if s.Public.CheckRoom != nil {
+		if err := s.Public.CheckRoom(size); err != nil {
+			return err
+		}
+	}
+	return s.quota.spend(by, size, func() error { return s.Public.Store.Put(ctx, digest, size, r) })
+}
+
 // ServeOutput receives an output of an attempt that may still be reported, or a checkpoint that the host was asked for.
 func (s *Server) ServeOutput(w http.ResponseWriter, r *http.Request) error {
 	number, err := answer.PathNumber(r, "attempt", 64)

@@ -178,6 +178,9 @@ func (a *Account) provide(ctx context.Context, project string, blobs *[]publishe
 		return err
 	}
 	for _, b := range *blobs {
+		if b.Result {
+			continue
+		}
 		if err := a.upload(ctx, b, say); err != nil {
 			return fmt.Errorf("uploading %s: %w", b.What, err)
 		}

@@ -51,21 +51,25 @@ func (a *Account) requireMeter(ctx context.Context, meter uint16, lacks string) 
 	return fmt.Errorf("the cluster does not support %s; ask its operator to upgrade it, or use sheaf job run", lacks)
 }
 
-// fit handles a cluster that is too old for trusted sites, version 2 of images, or task.Setup. If the jobs can do without
+// fit handles a cluster that is too old for input columns, trusted sites, version 2 of images, or task.Setup. If the jobs can do without
 // these, it changes them to what an older Sheaf would have submitted. Otherwise it refuses them.
 func (a *Account) fit(ctx context.Context, blobs *[]publisher.Blob, versions []publisher.Version, needsSetup bool, say sayFunc, jobs []*task.JobSpec) error {
 	images := slices.ContainsFunc(versions, func(v publisher.Version) bool { return task.IsImage2(v.Meter) })
-	var sites, setup bool
+	var sites, setup, columns bool
 	for _, job := range jobs {
 		sites = sites || job.Check.TrustedSites
 		setup = setup || job.Setup != nil
+		columns = columns || len(job.Split.InputColumns()) > 0
 	}
-	if !sites && !images && !setup {
+	if !sites && !images && !setup && !columns {
 		return nil
 	}
 	cluster, err := a.View(ctx)
 	if err != nil {
 		return err
+	}
+	if columns && !cluster.Samples { // both came with cluster version 4
+		return errors.New("the cluster does not support input columns yet; ask its operator to upgrade it, or use sheaf job run")
 	}
 	if sites && !cluster.Sites {
 		return errors.New("the cluster does not support trusted sites yet; ask its operator to upgrade it, or submit without --trusted-sites and check.trusted_sites")

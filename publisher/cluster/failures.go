@@ -189,7 +189,7 @@ func (c *Client) addAgain(ctx context.Context, id task.JobID, kinds []Failure) {
 			continue
 		}
 		if values, err := spec.Values(e.First, page); err == nil {
-			e.Parameters = table.Named(spec.Parameters(), values)
+			e.Parameters = table.Parameters(spec, values)
 		}
 		if t, err := spec.Task(id, 0, e.First, page); err == nil {
 			e.Again = runAgain(&t)

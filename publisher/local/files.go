@@ -142,8 +142,11 @@ func (f *Files) blob(ctx context.Context, d task.Digest) (io.ReaderAt, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.open = append(f.open, file)
 	at, ok := file.(io.ReaderAt) // a file, of any size
+	if ok && len(f.open) >= maxOpen {
+		return closedFile{f, d}, file.Close()
+	}
+	f.open = append(f.open, file)
 	if !ok {
 		b, err := io.ReadAll(file)
 		if err != nil {
@@ -153,6 +156,24 @@ func (f *Files) blob(ctx context.Context, d task.Digest) (io.ReaderAt, error) {
 	}
 	f.blobs[d] = at
 	return at, nil
+}
+
+// maxOpen bounds the files that stay open, since input columns can name thousands.
+const maxOpen = 128
+
+// closedFile is opened for each read.
+type closedFile struct {
+	files  *Files
+	digest task.Digest
+}
+
+func (r closedFile) ReadAt(b []byte, offset int64) (int, error) {
+	file, err := r.files.openBlob(context.Background(), r.digest)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	return file.(io.ReaderAt).ReadAt(b, offset)
 }
 
 func (f *Files) openBlob(ctx context.Context, d task.Digest) (io.ReadCloser, error) {

@@ -1,10 +1,12 @@
 package params
 
 import (
+	"bytes"
 	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"math"
 	"slices"
 	"strings"
@@ -57,6 +59,41 @@ func (t *Table) Seal() {
 	list := task.EncodeIndex(digests)
 	t.Index = task.Sum(list)
 	t.Blobs[t.Index] = list
+}
+
+// SealFiles is Seal for a table that may have input columns, whose values must be task.Cells by now.
+func (t *Table) SealFiles() (err error) {
+	t.Seal()
+	_, t.Sizes, err = t.Files(t.pages...)
+	return err
+}
+
+// MarkInputs turns the columns that have the same names as these into input columns.
+func (t *Table) MarkInputs(inputs []task.Column) {
+	for _, in := range inputs {
+		if k := slices.Index(t.Names(), in.Name); k >= 0 {
+			t.Columns[k].Input = in.Input
+		}
+	}
+}
+
+// Names returns the names of the columns.
+func (t *Table) Names() (names []string) {
+	for _, c := range t.Columns {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
+// All yields the values of each row.
+func (t *Table) All() iter.Seq[[]string] {
+	return func(yield func([]string) bool) {
+		for line := range bytes.Lines(slices.Concat(t.pages...)) {
+			if !yield(strings.Split(string(line[:len(line)-1]), "\t")) {
+				return
+			}
+		}
+	}
 }
 
 // Size returns the bytes of all rows.

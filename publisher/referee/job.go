@@ -131,8 +131,8 @@ func (j *job) patient() bool { return j.strict || j.asked() || j.record.Sample >
 // maxDefaultInputs is how much a sample that nobody asked for may copy or download, in bytes.
 const maxDefaultInputs = 8 << 30
 
-// prepare checks that this machine can repeat a level's tasks. It then gets all pages of the index, since asking for only
-// some would give the draw away. All tasks read the same other files.
+// prepare checks that this machine can repeat a level's tasks. It then gets all pages of the index, and all files in
+// input columns, since asking for only some would give the draw away. All tasks read the same other files.
 func (j *job) prepare(ctx context.Context, level uint8) error {
 	runner, err := j.runner()
 	if err != nil {
@@ -151,8 +151,24 @@ func (j *job) prepare(ctx context.Context, level uint8) error {
 	for page := uint64(0); err == nil && page <= j.spec.PageOf(0, j.spec.Count(0)-1); page++ {
 		var digest task.Digest
 		if digest, err = task.PageDigest(index, page); err == nil {
-			_, err = j.read(ctx, digest)
+			err = j.fetchPage(ctx, digest)
 		}
+	}
+	return err
+}
+
+func (j *job) fetchPage(ctx context.Context, d task.Digest) error {
+	page, err := j.read(ctx, d)
+	if err != nil || j.spec.Split.Kind != task.SplitTable {
+		return err
+	}
+	files, _, err := j.spec.Split.Table.Files(page)
+	for _, f := range files {
+		file, err := j.files.open(ctx, f.Blob, f.Size)
+		if err != nil {
+			return err
+		}
+		_ = file.Close() // it was not read
 	}
 	return err
 }

@@ -40,7 +40,7 @@ type Job struct {
 
 	InheritsInputs bool
 	OtherInputs    []string
-	Lines          string   // the path under /in of each task's lines, or ""
+	SplitInputs    []string // the paths under /in of each task's lines, or of the files in its input columns
 	After          []string // the names of the results that it reads in a chain
 
 	Image        string

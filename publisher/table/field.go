@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // Field is a named value, as it was written.
@@ -16,6 +17,7 @@ type Field struct {
 	Name string
 	Text string
 	json string // what stands for it in JSON, unless it is a string there
+	file string // in an input column: what precedes Text in the task.Cell
 
 	fortran  bool // Text has an E where the task printed a Fortran exponent
 	numbered bool // Name has a suffix, because the task used the name for another value too
@@ -33,11 +35,26 @@ func Named(names, values []string) Fields {
 	return fields
 }
 
+// Parameters is like Named for the values of a job's task. In an input column, Text is the file's name.
+func Parameters(spec *task.JobSpec, values []string) Fields {
+	fields := Named(spec.Parameters(), values)
+	for i, f := range fields {
+		if spec.Split.Kind == task.SplitTable && spec.Split.Table.Columns[i].Input != "" {
+			c, _ := task.ParseCell(f.Text) // an empty value has no name
+			fields[i].Text, fields[i].file = c.Name, strings.TrimSuffix(f.Text, c.Name)
+		}
+	}
+	return fields
+}
+
+// Cell returns a parameter's value as the job's table has it. In an input column, that includes the file's digest.
+func (f Field) Cell() string { return f.file + f.Text }
+
 // Key identifies a point of a sweep, whatever the order of its parameters.
 func (fs Fields) Key() string {
 	var pairs []string
 	for _, f := range fs {
-		pairs = append(pairs, f.Name+"="+f.Text)
+		pairs = append(pairs, f.Name+"="+f.Cell())
 	}
 	slices.Sort(pairs)
 	return strings.Join(pairs, "\t")

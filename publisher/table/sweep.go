@@ -52,7 +52,7 @@ func Rows(job task.JobID, spec *task.JobSpec, blobs Blobs) (rows []Row, err erro
 		for k, values := range calls {
 			rows = append(rows, Row{
 				Index: uint64(len(rows)), Job: job, Task: i, Call: uint32(k), Spec: spec,
-				Parameters: Named(names, values), Identity: task.IdentityOf(names, values),
+				Parameters: Parameters(spec, values), Identity: task.IdentityOf(names, values),
 			})
 		}
 	}

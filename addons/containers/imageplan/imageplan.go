@@ -37,7 +37,11 @@ func Read(ctx context.Context, j *software.Job, digest func(path string) task.Di
 		return nil, reject(j, "image_version", err)
 	}
 	if !j.Sets("PATH") { // otherwise, only a task can look the command up
-		err = checkCommand(j, choice.Saved, "command", args[0], append([]software.Input{{Path: j.Lines}}, j.Main.Inputs...))
+		inputs := slices.Clone(j.Main.Inputs)
+		for _, path := range j.SplitInputs {
+			inputs = append(inputs, software.Input{Path: path})
+		}
+		err = checkCommand(j, choice.Saved, "command", args[0], inputs)
 	}
 	if err == nil && len(j.Reduce.Command) > 0 {
 		err = checkCommand(j, choice.Saved, "reduce.command", j.Reduce.Command[0], j.Reduce.Inputs)
@@ -90,8 +94,8 @@ func useOf(j *software.Job, args []string, digest func(string) task.Digest) imag
 	if r := j.Reduce; len(r.Command) > 0 {
 		use.Args, inputs = slices.Concat(args, r.Command, r.Args), slices.Concat(inputs, r.Inputs)
 	}
-	if j.Lines != "" {
-		use.Inputs = append(use.Inputs, image.Input{Path: j.Lines})
+	for _, path := range j.SplitInputs {
+		use.Inputs = append(use.Inputs, image.Input{Path: path})
 	}
 	for _, name := range j.After {
 		use.Inputs = append(use.Inputs, image.Input{Path: task.ResultsDir + "/" + name})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -25,13 +26,9 @@ type ScriptFlags struct {
 func (f ServerFlags) Python(a *terminal.Terminal) cpython.Tools {
 	tools := local.PythonTools(a.Warn)
 	tools.Fetch = func(ctx context.Context, path string) error {
-		from := f
-		if len(f.Server) == 0 {
-			servers := os.Getenv("SHEAF_SERVER")
-			if fsutil.Exists(path) || servers == "" {
-				return nil // local work waits for a cluster only if it must
-			}
-			from = ServerFlags{Server: strings.Split(servers, ","), Timeout: 10 * time.Second}
+		from := f.orUsualServer()
+		if len(from.Server) == 0 || len(f.Server) == 0 && fsutil.Exists(path) {
+			return nil // local work waits for a cluster only if it must
 		}
 		s, err := from.Reader(a)
 		if err != nil {
@@ -40,6 +37,29 @@ func (f ServerFlags) Python(a *terminal.Terminal) cpython.Tools {
 		return s.FetchPython(ctx, path)
 	}
 	return tools
+}
+
+// orUsualServer gives a command that works on this machine the cluster in SHEAF_SERVER, if that is set.
+func (f ServerFlags) orUsualServer() ServerFlags {
+	if servers := os.Getenv("SHEAF_SERVER"); len(f.Server) == 0 && servers != "" {
+		return ServerFlags{Server: strings.Split(servers, ","), Timeout: 10 * time.Second}
+	}
+	return f
+}
+
+// Results returns publisher.PlanOptions.Results, which connects when it is first called.
+func (f ServerFlags) Results(a *terminal.Terminal) func() (publisher.Source, error) {
+	from := f.orUsualServer()
+	if len(from.Server) == 0 {
+		return nil
+	}
+	return sync.OnceValues(func() (publisher.Source, error) {
+		s, err := from.Reader(a)
+		if err != nil {
+			return nil, err
+		}
+		return s.Source(), nil
+	})
 }
 
 // Plan reads the files that a job or a chain names, with a progress bar, and prints any warnings. find is as in
@@ -59,7 +79,7 @@ func (f ServerFlags) plan(a *terminal.Terminal, file *publisher.ChainFile, find 
 	tools.Check = check
 	draw, erase := a.ReadingBar()
 	defer erase()
-	return file.PlanWith(a.Context, publisher.PlanOptions{Python: f.Python(a), Environments: tools, Try: local.TryTask(a.Warn), Find: find, Progress: draw, Warn: func(format string, args ...any) {
+	return file.PlanWith(a.Context, publisher.PlanOptions{Python: f.Python(a), Environments: tools, Try: local.TryTask(a.Warn), Find: find, Results: f.Results(a), Progress: draw, Warn: func(format string, args ...any) {
 		erase()
 		a.Warn(format, args...)
 	}})

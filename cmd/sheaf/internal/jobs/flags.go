@@ -21,6 +21,8 @@ type jobFlags struct {
 	Table  string      `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
 	Input  []string    `help:"For a program: an input file or directory. Can be repeated." sep:"none" placeholder:"FILE"`
 	Stdin  string      `help:"For a program: a file that it reads as standard input." placeholder:"FILE" rare:""`
+
+	InputColumn []string `help:"For a program: a column of --table that names an input file for each task, which finds it at /in/PATH. Can be repeated." sep:"none" placeholder:"COLUMN[=PATH]" rare:""`
 	cli.SetupFlags
 	cli.ScriptFlags
 	cli.LimitFlags
@@ -38,7 +40,7 @@ func (f *jobFlags) load(a *app, python cpython.Tools) (chain *publisher.ChainFil
 	} else if !f.Module {
 		f.File = cmp.Or(publisher.MainOf(f.File), f.File)
 	}
-	switch described := len(f.Args)+len(f.Input)+len(f.Package) > 0 || f.Table != "" || f.Stdin != "" || f.Runtime != ""; {
+	switch described := len(f.Args)+len(f.Input)+len(f.InputColumn)+len(f.Package) > 0 || f.Table != "" || f.Stdin != "" || f.Runtime != ""; {
 	case described && !f.Module && tables.IsJobFile(f.File):
 		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages must be set in that file; to set them on the command line, specify the program instead", f.File)
 	case described || f.Module || software.Interpreter(f.File) != "" || image.Is(f.File) || (len(f.Env)+len(f.Mkdir) > 0 || f.Wanted().Given()) && !tables.IsJobFile(f.File):
@@ -67,7 +69,7 @@ func (f *jobFlags) program(a *app, python cpython.Tools) (*publisher.JobFile, er
 	}
 	args, flags := f.Args.split()
 	c := publisher.CommandLine{
-		Program: f.File, Args: args, Flags: flags, Table: f.Table, Inputs: f.Input, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime,
+		Program: f.File, Args: args, Flags: flags, Table: f.Table, Inputs: f.Input, InputColumns: f.InputColumn, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime,
 		Env: f.Env, Mkdir: f.Dirs(), Out: f.out, Requirements: f.Wanted(), Invocation: a.Args, Python: python,
 	}
 	if f.Module {
