@@ -3,13 +3,13 @@
 
 clusters="$LIBRARY $AGENT examples/local.sh examples/three.sh examples/guest"
 
-check long primer3 "$clusters $(script_files cc heavy)" examples/primer3
+check long primer3 "$clusters $(script_files cc cc_boinc heavy)" examples/primer3
 primer3() {
   step "old C and C++, unchanged: primer3"
   need_compilers
-  need llvm-14
+  need llvm-14 cmake
   fetch_lists # by which the source is found
-  tests ./cmd/sheaf -run "$(scripts cc heavy)" -args -long
+  tests ./cmd/sheaf -run "$(scripts cc cc_boinc heavy)" -args -long
   cluster primer3 --tasks 220 DIR
 }
 

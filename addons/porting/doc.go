@@ -9,6 +9,6 @@
 //
 // # How it is tested
 //
-// Package trial runs small working and broken programs in the sandbox. The scripts cc, check, sandbox and example in
-// cmd/sheaf cover the commands, and the CI part "examples" compiles existing scientific programs unchanged.
+// Package trial runs small working and broken programs in the sandbox. The scripts cc, cc_boinc, check, sandbox and
+// example in cmd/sheaf cover the commands, and the CI part "examples" compiles existing scientific programs unchanged.
 package porting

@@ -20,9 +20,13 @@ var tolerated = []string{
 // removed is what C++17 took out of its library, and gcc's still has.
 var removed = []string{"AUTO_PTR", "BINDERS", "RANDOM_SHUFFLE", "UNARY_BINARY_FUNCTION", "UNEXPECTED_FUNCTIONS"}
 
+// boincFlag makes all of BOINC's headers visible. That is not the default, because names such as config.h and util.h
+// would mislead configure scripts, and conceal that a program's own header is missing.
+const boincFlag = "--boinc"
+
 // compileFlags go before the user's, who can override them.
-func (t *Toolchain) compileFlags(language Language, headers string) []string {
-	flags := []string{"--target=" + t.target, "--sysroot=" + t.sysroot, "-isystem", headers}
+func (t *Toolchain) compileFlags(language Language, s support, boinc bool) []string {
+	flags := []string{"--target=" + t.target, "--sysroot=" + t.sysroot, "-isystem", s.path("include"), "-DSHEAF_ONE_THREAD"}
 	if language == CPlusPlus {
 		flags = append(flags, "--driver-mode=g++")
 	}
@@ -32,6 +36,10 @@ func (t *Toolchain) compileFlags(language Language, headers string) []string {
 			flags = append(flags, "-cxx-isystem", folder)
 		}
 		flags = append(flags, "-idirafter", filepath.Join(t.sysroot, "include", t.target))
+	}
+	flags = append(flags, "-idirafter", s.path("fallback")) // searched last, so that a program's own headers win
+	if boinc {
+		flags = append(flags, "-idirafter", s.path("fallback/boinc"))
 	}
 	for _, part := range emulated {
 		flags = append(flags, "-D_WASI_EMULATED_"+strings.ToUpper(strings.ReplaceAll(part, "-", "_")))

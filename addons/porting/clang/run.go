@@ -39,7 +39,7 @@ func (t *Toolchain) Run(ctx context.Context, c Command) error {
 	if err != nil {
 		return err
 	}
-	args := withoutForeign(c.Args)
+	args := slices.DeleteFunc(withoutForeign(c.Args), func(arg string) bool { return arg == boincFlag })
 	if links(args) {
 		scratch, err := os.MkdirTemp("", "sheaf-cc-")
 		if err != nil {
@@ -51,7 +51,7 @@ func (t *Toolchain) Run(ctx context.Context, c Command) error {
 		}
 		args = slices.Concat(t.linkFlags(), support.withoutWasmOpt(), support.addTo(args, c.Language), libraries())
 	}
-	flags := t.compileFlags(c.Language, support.headers())
+	flags := t.compileFlags(c.Language, support, slices.Contains(c.Args, boincFlag))
 	said, err := t.clang(ctx, c, slices.Concat(flags, args))
 	if err != nil && failedOnJumps(said) && !slices.Contains(args, "-") {
 		fmt.Fprintln(c.Stderr, "sheaf: warning: clang cannot translate this use of setjmp or longjmp. Compiling again, so that a jump ends the program.")
@@ -125,7 +125,10 @@ const otherwise = " Build the program without that part, or run it in a containe
 
 // obstacles are failures that come from the sandbox, of which the compiler's own words say nothing.
 var obstacles = []struct{ sign, advice string }{
-	{`'(pthread|omp)\.h' file not found|undefined symbol: (pthread|omp)_|no (type|member) named '(thread|mutex)' in namespace 'std'`, "The sandbox has no threads." + otherwise},
+	{`'omp\.h' file not found|(undefined symbol: |undeclared identifier ')(pthread_|omp_|sem_|std::.*(thread|mutex|future|promise|atomic))`, "The sandbox has no threads." + otherwise},
+	{`(?s)(filesys|boinc_api)\.h:.*'grp\.h' file not found`, "BOINC's own headers do not work in the sandbox. Remove their directories from the -I flags, and add --boinc."},
+	{`'(str_util|filesys|mfile|diagnostics|graphics2)\.h' file not found`, "If this is a BOINC application, add the flag --boinc."},
+	{`(undefined symbol: |undeclared identifier ')boinc_`, "Sheaf has only BOINC's common calls (docs/reference/programs.md)." + otherwise},
 	{`'(sys/wait|spawn)\.h' file not found|(undefined symbol: |undeclared identifier ')(v?fork|exec[lv]p?e?|wait(pid)?|pipe|kill)\b`, "The sandbox cannot start other programs." + otherwise},
 	{`'netdb\.h' file not found|(undefined symbol: |undeclared identifier ')(socket|connect|bind)\b`, "The sandbox has no network." + otherwise},
 	{`undefined symbol: std::.*filesystem::`, "This C++ library has no std::filesystem. Use <fstream>, <dirent.h> and <sys/stat.h>."},

@@ -17,14 +17,18 @@ import (
 // support is a folder with the headers, and with the objects that one toolchain made of the sources beside them.
 type support string
 
-func (s support) headers() string { return filepath.Join(string(s), "support", "include") }
+// archive has threads and BOINC's calls, which most programs do not use.
+const archive = "libsheaf.a"
+
+// path locates a file or folder of toolchain.Files.
+func (s support) path(name string) string { return filepath.Join(string(s), "support", name) }
 
 // withoutWasmOpt are flags by which clang finds a wasm-opt that does nothing, before one that is installed.
 func (s support) withoutWasmOpt() []string {
 	if runtime.GOOS == "windows" { // it is a shell script, and clang 19's --no-wasm-opt skips the linker too
 		return nil
 	}
-	return []string{"-B" + filepath.Join(string(s), "support")}
+	return []string{"-B" + s.path("")}
 }
 
 // addTo appends Sheaf's objects to the arguments of a link. They go after the program's own libraries, which may replace
@@ -33,6 +37,7 @@ func (s support) addTo(args []string, language Language) []string {
 	object := func(name string) string { return filepath.Join(string(s), name+".o") }
 	isLibrary := func(arg string) bool { return arg == "-lstdc++" || arg == "-lc++" || arg == "-lc++abi" }
 	added := []string{"-x", "none", object("posix"), object("jump")} // an earlier -x would make source code of them
+	added = append(added, filepath.Join(string(s), archive), "-L"+string(s))
 	if language == CPlusPlus || slices.ContainsFunc(args, isLibrary) {
 		added = append(added, object("throw"), object("library"), "-lc++", "-lc++abi")
 	}
@@ -74,7 +79,7 @@ func (t *Toolchain) supportName() (string, error) {
 		return "", err
 	}
 	hash := sha256.New()
-	fmt.Fprintln(hash, t.root, clang.Size(), clang.ModTime().Unix(), t.compileFlags(CPlusPlus, ""), t.lacks(CPlusPlus))
+	fmt.Fprintln(hash, t.root, clang.Size(), clang.ModTime().Unix(), t.compileFlags(CPlusPlus, "", false), t.lacks(CPlusPlus))
 	err = fs.WalkDir(toolchain.Files, ".", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
@@ -94,13 +99,26 @@ func (t *Toolchain) buildSupport(ctx context.Context, folder string) error {
 	if err := os.Chmod(filepath.Join(folder, "support", "wasm-opt"), 0o755); err != nil {
 		return err
 	}
-	for language, sources := range [][]string{C: {"support/posix.c", "support/jump.c"}, CPlusPlus: {"-std=c++17", "support/throw.cc", "support/library.cc"}} {
+	members := []string{"pthread.o", "boinc.o"}
+	if len(t.lacks(CPlusPlus)) == 0 {
+		members = append(members, "threads.o")
+	}
+	for language, sources := range [][]string{
+		C:         {"support/posix.c", "support/jump.c", "support/archive/pthread.c", "support/archive/boinc.c"},
+		CPlusPlus: {"-std=c++17", "support/throw.cc", "support/library.cc", "support/archive/threads.cc"},
+	} {
 		if len(t.lacks(Language(language))) > 0 {
 			continue
 		}
-		args := slices.Concat(t.compileFlags(Language(language), support(".").headers()), []string{"-Os", "-w", "-c"}, sources)
+		args := slices.Concat(t.compileFlags(Language(language), ".", false), []string{"-Os", "-w", "-c"}, sources)
 		if err := quietly(ctx, folder, t.Clang, args...); err != nil {
 			return fmt.Errorf("%s cannot compile Sheaf's additions to the C library: %w", t.Clang, err)
+		}
+	}
+	// BOINC's libraries are empty, and exist only for the flags that name them.
+	for name, objects := range map[string][]string{archive: members, "libboinc.a": nil, "libboinc_api.a": nil, "libboinc_graphics2.a": nil} {
+		if err := quietly(ctx, folder, filepath.Join(t.root, "bin", "llvm-ar"), append([]string{"rcs", name}, objects...)...); err != nil {
+			return fmt.Errorf("creating %s: %w", name, err)
 		}
 	}
 	return nil

@@ -1,0 +1,1 @@
+/* BOINC's configure script writes a file of this name, and applications include it. */
