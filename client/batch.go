@@ -129,7 +129,7 @@ func (r *run) signOffStep(ctx context.Context) error {
 		if r.link.Request == nil {
 			r.batch.closing = false
 		}
-		if err := r.call(ctx, r.Rules(), 0, 0); err != nil {
+		if err := r.call(ctx, r.Rules(), plan.Action{}); err != nil {
 			return err
 		}
 	}
@@ -171,9 +171,11 @@ func (r *run) overhead(h *held) (least, most uint64) {
 	t := &h.attempt.Task
 	least, optional := uint64(ProcessMemory), t.Limits.Output
 	for _, in := range t.Inputs {
-		if in.Pieces.IsZero() {
+		switch {
+		case sandbox.StaysOnDisk(t.Setup, in.Path, in.Length):
+		case in.Pieces.IsZero():
 			least += uint64(in.Length)
-		} else {
+		default:
 			optional += uint64(in.Length)
 		}
 	}

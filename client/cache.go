@@ -314,6 +314,8 @@ func (c *cache) verified(d task.Digest, e *cacheEntry) (*cached, error) {
 		return nil, diskError(os.Remove(c.path(d)))
 	}
 	f.size, e.whole = n, time.Now()
-	_ = os.Chtimes(c.path(d), e.whole, e.whole) // only the order after a restart depends on it
+	if info, err := f.Stat(); err == nil && info.Mode()&0o100 == 0 { // otherwise tasks see its date; see sandbox.ShareFile
+		_ = os.Chtimes(c.path(d), e.whole, e.whole) // only the order after a restart depends on it
+	}
 	return f, nil
 }

@@ -29,7 +29,7 @@ func (r *run) start(ctx context.Context, h *held) {
 	r.learned.declined.Began()
 	r.tell(EventStarted, h, "")
 	c := computation{run: r, attempt: &h.attempt, hold: h.hold, bundle: h.bundle, gauge: h.gauge}
-	r.workers.Go(func() { r.makeRoom(ctx, c.hold) })
+	r.workers.Go(func() { r.makeRoom(ctx, c.hold, c.attempt.Task.Setup.Cores()) })
 	r.work(func() func() error {
 		result, err := c.compute(ctx)
 		return func() error {
@@ -141,6 +141,8 @@ func (c *computation) request() sandbox.Request {
 			p := &pieces{run: c.run, in: in, list: has.pieces, early: map[int64]chan *cached{}}
 			c.pieces = append(c.pieces, p)
 			file.Content, file.Piece = nil, p.piece
+		case has.file != "":
+			file.File = has.file
 		case has.whole != nil:
 			file.Content = has.whole
 		}
@@ -154,7 +156,7 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 	r.counts.CPU += h.gauge.read().CPU
 	now, rules := time.Now(), r.Rules()
 	went := h.progress(now)
-	r.learned.shares.Note(&rules, h.attempt.Version.Project, h.ran(now))
+	r.learned.shares.Note(&rules, h.attempt.Version.Project, h.ran(now)*time.Duration(h.cores()))
 	h.reached = plan.Mark{}
 	r.batch.noteCompiled(h)
 	r.batch.noteFailure(h, err, now)
@@ -350,6 +352,8 @@ func (g *gauge) progress(l task.Limits, ran time.Duration, reached plan.Mark) pl
 	return p
 }
 
+func (h *held) cores() int { return h.attempt.Task.Setup.Cores() }
+
 func (h *held) progress(now time.Time) plan.Progress {
 	return h.gauge.progress(h.attempt.Task.Limits, h.ran(now), h.reached)
 }
@@ -364,10 +368,11 @@ func (h *held) ran(now time.Time) time.Duration {
 func (h *held) planned(now time.Time) plan.Attempt {
 	return plan.Attempt{
 		ID: h.attempt.ID, Project: h.attempt.Version.Project, Program: h.attempt.Task.Program,
-		Platform: task.PlatformOf(h.attempt.Task.Meter), Memory: h.attempt.Task.Limits.Memory,
+		Platform: task.PlatformOf(h.attempt.Task.Meter), Memory: h.attempt.Task.Memory(), Cores: h.cores(),
 		Deadline: h.deadline, Term: time.Duration(min(max(h.attempt.Task.Limits.Deadline, 0), task.MaxDeadline)) * time.Millisecond,
 		Stage: h.stage, Cancelled: h.cancelled, Stopping: h.stopping, RetryAt: h.retryAt, Since: h.since, Progress: h.progress(now),
-		Streams: h.stage < plan.StageFinished && slices.ContainsFunc(h.attempt.Task.Inputs, func(in task.InputRange) bool { return !in.Pieces.IsZero() }),
+		Streams: h.stage < plan.StageFinished && !h.attempt.Task.Setup.HasWorkspace() &&
+			slices.ContainsFunc(h.attempt.Task.Inputs, func(in task.InputRange) bool { return !in.Pieces.IsZero() }),
 	}
 }
 

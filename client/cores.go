@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -13,8 +14,8 @@ import (
 
 // Part is an agent's part of a machine on which other agents work for other clusters.
 type Part interface {
-	// Ask returns what the agent may use, before each decision. The rules allow most tasks on the machine now and full
-	// tasks at best, and runs of the agent's own tasks are running.
+	// Ask returns what the agent may use, before each decision. The rules allow most cores on the machine now and full
+	// cores at best, and the agent's own tasks are using runs.
 	Ask(now time.Time, most, full, runs int) plan.Shared
 
 	// Tell reports the outcome of a decision. The agent starts no task until it asks again.
@@ -27,10 +28,11 @@ type Part interface {
 	Transferred(dir, day string, bytes uint64) uint64
 }
 
+// runs returns how many cores the running tasks use.
 func (r *run) runs() (n int) {
 	for _, h := range r.queue {
 		if h.stage == plan.StageRunning {
-			n++
+			n += h.cores()
 		}
 	}
 	return n
@@ -42,11 +44,16 @@ func (r *run) runs() (n int) {
 type Room struct {
 	mu    sync.Mutex
 	read  func() (usage.Machine, error) // nil: priority has to do
-	tasks []*sandbox.Hold               // that have started, the earliest first: it is the last to make way
+	tasks []occupant                    // that have started, the earliest first: it is the last to make way
 	at    time.Time
 	last  usage.Machine               // as it was at that time
-	fit   int                         // how many tasks have found a processor since the reading before
+	fit   int                         // how many processors tasks have found since the reading before
 	lacks map[*sandbox.Hold]time.Time // since when there is none for a task
+}
+
+type occupant struct {
+	*sandbox.Hold
+	cores int
 }
 
 const roomEvery = 250 * time.Millisecond // how often a running task looks whether there is a processor for it
@@ -61,16 +68,16 @@ func roomOf(cfg *Config) *Room {
 	return r
 }
 
-func (r *Room) enter(task *sandbox.Hold) {
+func (r *Room) enter(task *sandbox.Hold, cores int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.tasks = append(r.tasks, task)
+	r.tasks = append(r.tasks, occupant{task, cores})
 }
 
 func (r *Room) leave(task *sandbox.Hold) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.tasks = slices.DeleteFunc(r.tasks, func(t *sandbox.Hold) bool { return t == task })
+	r.tasks = slices.DeleteFunc(r.tasks, func(t occupant) bool { return t.Hold == task })
 	delete(r.lacks, task)
 }
 
@@ -96,16 +103,17 @@ func (r *Room) has(task *sandbox.Hold, yields bool, now time.Time) bool {
 	if age := now.Sub(r.at); age < 0 || age >= roomEvery*9/10 { // timers are not exact
 		r.look(now, age)
 	}
-	before := 0
+	needed := 0
 	for _, t := range r.tasks {
-		if t == task {
+		if t.Hold == task {
+			needed += t.cores - t.cores/4 // a wide task need not make way for a little background load
 			break
 		}
 		if !t.Paused() {
-			before++
+			needed += t.cores
 		}
 	}
-	if before < r.fit {
+	if needed <= r.fit {
 		delete(r.lacks, task)
 		return true
 	}
@@ -122,7 +130,7 @@ func (r *Room) has(task *sandbox.Hold, yields bool, now time.Time) bool {
 func (r *Room) look(now time.Time, age time.Duration) {
 	next, err := r.read()
 	if first := r.at.IsZero(); err != nil || first || age <= 0 {
-		r.fit = len(r.tasks) // until it is known
+		r.fit = math.MaxInt // until it is known
 	} else {
 		left := usage.Left(r.last, next)
 		// Short tasks spend most of their time starting and ending, and must not make way for that. But no low priority

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -69,12 +70,14 @@ func (c *checkpoints) sweep(running []task.AttemptID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return sweep(c.dir, func(f fs.DirEntry) bool {
-		i := slices.IndexFunc(running, func(id task.AttemptID) bool { return fileName(id) == f.Name() })
+		i := slices.IndexFunc(running, func(id task.AttemptID) bool {
+			return fileName(id) == strings.TrimSuffix(f.Name(), sandbox.PreviousSuffix)
+		})
 		info, err := f.Info()
 		if i < 0 || err != nil || !info.Mode().IsRegular() {
 			return false
 		}
-		c.sizes[running[i]] = info.Size()
+		c.sizes[running[i]] = max(c.sizes[running[i]], info.Size())
 		return true
 	})
 }
@@ -129,6 +132,7 @@ func (c *checkpoints) drop(id task.AttemptID) {
 	defer c.mu.Unlock()
 	delete(c.sizes, id)
 	_ = os.Remove(c.path(id)) // there may be none; otherwise sweep tries again at the next start
+	_ = os.Remove(c.path(id) + sandbox.PreviousSuffix)
 }
 
 // states keeps the states that attempts went through until nobody can dispute their results, as far as there is room.

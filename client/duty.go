@@ -27,8 +27,8 @@ func onDuty(now time.Time, cycle time.Duration, percent int) (runs bool, remaini
 }
 
 // makeRoom pauses a task while other programs need all processors, and for the owner's part of the time.
-func (a *Agent) makeRoom(ctx context.Context, hold *sandbox.Hold) {
-	a.room.enter(hold)
+func (a *Agent) makeRoom(ctx context.Context, hold *sandbox.Hold, cores int) {
+	a.room.enter(hold, cores)
 	defer a.room.leave(hold)
 	defer hold.Throttle(false)
 	cycle := dutyCycle(a.cfg.Dir)

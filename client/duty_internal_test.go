@@ -18,7 +18,7 @@ func TestTasksTakeTheirPartOfTheTime(t *testing.T) {
 			a, hold := &Agent{room: roomOf(&Config{}), rules: plan.Rules{Share: share}}, &sandbox.Hold{}
 			ctx, stop := context.WithCancel(t.Context())
 			done := make(chan struct{})
-			go func() { a.makeRoom(ctx, hold); close(done) }()
+			go func() { a.makeRoom(ctx, hold, 1); close(done) }()
 			moments := int(10 * dutyCycle("").Milliseconds())
 			went, still := 0, 0
 			for range moments {
@@ -51,7 +51,7 @@ func TestShortTasksAreThrottledToo(t *testing.T) {
 		for range 100 {
 			ctx, stop := context.WithCancel(t.Context())
 			hold := &sandbox.Hold{}
-			go a.makeRoom(ctx, hold)
+			go a.makeRoom(ctx, hold, 1)
 			for left := 20; left > 0; time.Sleep(time.Millisecond) {
 				synctest.Wait()
 				if !hold.Held() {

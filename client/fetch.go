@@ -1,10 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -32,6 +34,7 @@ type bundle struct {
 // input is a range that a task reads: neither for an empty one.
 type input struct {
 	whole  *cached
+	file   string         // the path of whole, if the task reads it from there
 	pieces task.PieceList // of one that is fetched as the program reads it
 }
 
@@ -90,7 +93,7 @@ func (r *run) gather(ctx context.Context, t *task.Task) (_ *bundle, err error) {
 		}
 	}
 	for i := range t.Inputs {
-		in, err := r.gatherInput(ctx, &t.Inputs[i])
+		in, err := r.gatherInput(ctx, t.Setup, &t.Inputs[i])
 		if err != nil {
 			return nil, fmt.Errorf("input %q: %w", t.Inputs[i].Path, err)
 		}
@@ -99,9 +102,9 @@ func (r *run) gather(ctx context.Context, t *task.Task) (_ *bundle, err error) {
 	return b, nil
 }
 
-func (r *run) gatherInput(ctx context.Context, in *task.InputRange) (input, error) {
+func (r *run) gatherInput(ctx context.Context, setup *task.Setup, in *task.InputRange) (input, error) {
 	switch {
-	case !in.Pieces.IsZero():
+	case !in.Pieces.IsZero() && !setup.HasWorkspace():
 		list, err := r.pieceList(ctx, in)
 		return input{pieces: list}, err
 	case in.Length == 0 && in.Digest != task.EmptyDigest:
@@ -114,7 +117,14 @@ func (r *run) gatherInput(ctx context.Context, in *task.InputRange) (input, erro
 		_ = f.Close()
 		err = fmt.Errorf("the file has %d bytes instead of %d, so it %w", f.size, in.Length, errMismatch)
 	}
-	return input{whole: f}, err
+	if err != nil || !sandbox.StaysOnDisk(setup, in.Path, in.Length) {
+		return input{whole: f}, err
+	}
+	file, err := filepath.Abs(f.Name())
+	if err = cmp.Or(err, sandbox.ShareFile(file)); err != nil {
+		return input{}, diskError(errors.Join(err, f.Close()))
+	}
+	return input{whole: f, file: file}, nil
 }
 
 func (r *run) fetched(ctx context.Context, h *held, b *bundle, err error) error {
@@ -176,7 +186,7 @@ func Vet(a *protocol.Attempt) error {
 	if sum := t.Sum(); sum != a.Sum {
 		return refuse("T1: the task's checksum is %s, but the coordinator says %s", sum.Short(), a.Sum.Short())
 	}
-	if err := vetInputs(t.Inputs); err != nil {
+	if err := vetInputs(t.Setup, t.Inputs); err != nil {
 		return refusal{err}
 	}
 	if err := errors.Join(task.CheckHandle(a.Version.Project), task.CheckHandle(a.Version.App)); err != nil {
@@ -190,7 +200,7 @@ func Vet(a *protocol.Attempt) error {
 }
 
 // vetInputs refuses inputs that cannot be, or that the sandbox would not take, before anything is fetched.
-func vetInputs(inputs []task.InputRange) error {
+func vetInputs(setup *task.Setup, inputs []task.InputRange) error {
 	total := int64(0)
 	for _, in := range inputs {
 		if in.Offset < 0 || in.Length < 0 || in.Offset > task.MaxInputSize || in.Length > task.MaxInputSize-in.Offset {
@@ -199,7 +209,9 @@ func vetInputs(inputs []task.InputRange) error {
 		if !in.Pieces.IsZero() && (in.Offset != 0 || in.Length == 0 || in.Digest != in.Blob) {
 			return fmt.Errorf("input %.80q has a piece list, but is not a whole blob", in.Path)
 		}
-		total += in.Length
+		if !sandbox.StaysOnDisk(setup, in.Path, in.Length) {
+			total += in.Length
+		}
 		if total > sandbox.MaxInputBytes {
 			return fmt.Errorf("the inputs exceed %d bytes", sandbox.MaxInputBytes)
 		}

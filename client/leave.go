@@ -33,7 +33,7 @@ func (r *run) leave() error {
 		}
 		if !r.contact.Busy && !r.contact.NotBefore.After(time.Now()) && (!offered || r.has(plan.StageReportable)) {
 			before := r.link.Request
-			if err := r.call(ctx, r.Rules(), 0, 0); err != nil {
+			if err := r.call(ctx, r.Rules(), plan.Action{}); err != nil {
 				return err
 			}
 			offered = offered || r.link.Request != before && r.link.Request.Purpose == protocol.PurposeExchange

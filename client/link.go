@@ -44,7 +44,7 @@ type link struct {
 	largeTurn largeTurn
 }
 
-func (r *run) call(ctx context.Context, rules plan.Rules, want int, rest time.Duration) error {
+func (r *run) call(ctx context.Context, rules plan.Rules, ask plan.Action) error {
 	switch l := &r.link; {
 	case l.Request != nil:
 		r.transmit(ctx)
@@ -60,11 +60,14 @@ func (r *run) call(ctx context.Context, rules plan.Rules, want int, rest time.Du
 			Certificate: r.who.Certificate, Facts: r.facts(rules), Referee: r.cfg.Referee, Referral: r.offerReferral(),
 		}, nil, 0)
 	default:
-		x, reports := r.exchange(rules, want)
-		if x.Compiling != 0 {
-			rest = 0 // so that the coordinator soon hears that compiling has ended
+		x, reports := r.exchange(rules, ask.Want)
+		if r.cfg.Sense().Platform.Native() {
+			x.Widest = uint16(max(ask.Widest, 1))
 		}
-		x.RestMillis, l.paused = uint32(rest.Milliseconds()), !r.free
+		if x.Compiling != 0 {
+			ask.Rest = 0 // so that the coordinator soon hears that compiling has ended
+		}
+		x.RestMillis, l.paused = uint32(ask.Rest.Milliseconds()), !r.free
 		return r.request(ctx, protocol.PurposeExchange, x, reports, x.Want)
 	}
 	return nil

@@ -52,9 +52,13 @@ func (r *run) notePartners(version uint32) {
 func (r *run) checkDiskRoom(t *task.Task) error {
 	rules, size := r.Rules(), uint64(0)
 	for _, in := range t.Inputs {
-		if in.Pieces.IsZero() {
+		if in.Pieces.IsZero() || t.Setup.HasWorkspace() {
 			size += uint64(in.Length)
 		}
+	}
+	if room := ImageRoom(&rules); t.Setup.HasWorkspace() && size > room {
+		r.learned.declined.Note(time.Now())
+		return fmt.Errorf("inputs need %s of disk space, but this machine offers %s; to change that, raise disk_mib", quantity.BytesText(size), quantity.BytesText(room))
 	}
 	r.cache.mu.Lock()
 	size = max(size, uint64(r.cache.size)) // only files in use can exceed the limit

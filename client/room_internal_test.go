@@ -60,7 +60,7 @@ func TestTasksMakeRoom(t *testing.T) {
 					if i < test.paused {
 						holds[i].Pause()
 					}
-					go agents[i%2].makeRoom(ctx, holds[i])
+					go agents[i%2].makeRoom(ctx, holds[i], 1)
 					synctest.Wait()
 				}
 				goOn := func() (n int) {
@@ -120,7 +120,7 @@ func TestTasksMakeRoom(t *testing.T) {
 func TestTasksGoOnWhereNobodyTells(t *testing.T) {
 	for _, read := range []func() (usage.Machine, error){nil, func() (usage.Machine, error) { return usage.Machine{}, errors.New("no") }} {
 		r, task := roomOf(&Config{Processors: read}), &sandbox.Hold{}
-		r.enter(task)
+		r.enter(task, 1)
 		for i := range 5 {
 			if !r.has(task, true, time.Unix(int64(i), 0)) {
 				t.Fatalf("at the look %d it stands still", i)

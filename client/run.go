@@ -253,7 +253,7 @@ func (r *run) remove(h *held) {
 
 func (r *run) act(ctx context.Context, rules plan.Rules, action plan.Action) error {
 	if action.Kind == plan.Exchange {
-		return r.call(ctx, rules, action.Want, action.Rest)
+		return r.call(ctx, rules, action)
 	}
 	h := r.index[action.Attempt]
 	if h == nil || h.stopping {

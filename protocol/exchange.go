@@ -79,7 +79,7 @@ type Exchange struct {
 	Leave    []task.AttemptID `msgpack:"e,omitempty"` // of Held: what others may have at once, since the machine stops computing; Cancel says which of them do
 	Aside    bool             `msgpack:"i,omitempty"` // nothing is computed there now: its owner or other programs need the machine, or it is paused
 	Kept     []task.AttemptID `msgpack:"k,omitempty"` // that it reported, and of which it has the states that they went through; at most MaxKept
-	Want     uint16           `msgpack:"w"`           // further attempts it would take
+	Want     uint16           `msgpack:"w"`           // further attempts it would take; one with several cores counts as that many
 	Allow    []string         `msgpack:"a,omitempty"` // projects that its owner allows
 	AllowAll bool             `msgpack:"l,omitempty"` // its owner allows every project, but no native program
 	Native   []string         `msgpack:"n,omitempty"` // projects whose native programs its owner allows, always by name
@@ -93,6 +93,8 @@ type Exchange struct {
 	MatrixSpeed uint32 `msgpack:"s,omitempty"`
 	// ImageRoom is how many bytes of its disk a container image may take; 0: it runs none.
 	ImageRoom uint64 `msgpack:"g,omitempty"`
+	// Widest is the most cores that one of the wanted attempts may use; 0: it runs no task with a task.Workspace.
+	Widest uint16 `msgpack:"W,omitempty"`
 	// RestMillis asks to skip routine calls for this long, because the machine is busy or paused. The reply says how much
 	// of it is allowed.
 	RestMillis uint32 `msgpack:"z,omitempty"`

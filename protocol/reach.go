@@ -15,6 +15,7 @@ const PathReach = "/v1/reach/"
 type Needs struct {
 	Meter   uint16
 	Memory  uint64 // bytes for each task
+	Cores   int    // for each task, if it has a task.Workspace; otherwise 0
 	Disk    uint64 // bytes for the image, or 0
 	Stdin   bool   // the tasks have a standard input
 	Setup   bool   // the tasks have a task.Setup
@@ -25,8 +26,11 @@ type Needs struct {
 // NeedsOf returns the needs of a level of a job.
 func NeedsOf(spec *task.JobSpec, level uint8) Needs {
 	n := Needs{
-		Meter: spec.MeterOf(level), Memory: spec.LimitsOf(level).Memory, Disk: spec.ImageDisk(level),
+		Meter: spec.MeterOf(level), Memory: spec.MemoryOf(level), Disk: spec.ImageDisk(level),
 		Stdin: level == 0 && spec.Stdin != "", Setup: level == 0 && spec.Setup != nil,
+	}
+	if setup := spec.SetupOf(level); setup.HasWorkspace() {
+		n.Cores = setup.Cores()
 	}
 	n.Image3 = n.Disk > 0 && spec.Image.Version3
 	if spec.Regions != nil {
@@ -41,6 +45,9 @@ func (n *Needs) Path(project string) string {
 	q.Set("meter", strconv.Itoa(int(n.Meter)))
 	q.Set("memory", strconv.FormatUint(n.Memory, 10))
 	q.Set("disk", strconv.FormatUint(n.Disk, 10))
+	if n.Cores > 0 {
+		q.Set("cores", strconv.Itoa(n.Cores))
+	}
 	if n.Stdin {
 		q.Set("stdin", "1")
 	}
@@ -61,13 +68,14 @@ func ParseNeeds(q url.Values) (Needs, error) {
 	meter, err1 := queryNumber(q, "meter", 16)
 	memory, err2 := queryNumber(q, "memory", 62)
 	disk, err3 := queryNumber(q, "disk", 62)
-	if err := cmp.Or(err1, err2, err3); err != nil {
+	cores, err4 := queryNumber(q, "cores", 16)
+	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return Needs{}, err
 	}
 	if len(q["region"]) > task.MaxRegions {
 		return Needs{}, Refuse(CodeMalformed, "got %d regions, but the limit is %d", len(q["region"]), task.MaxRegions)
 	}
-	n := Needs{Meter: uint16(meter), Memory: memory, Disk: disk, Stdin: q.Get("stdin") == "1", Setup: q.Get("setup") == "1", Image3: q.Get("image3") == "1"}
+	n := Needs{Meter: uint16(meter), Memory: memory, Cores: int(cores), Disk: disk, Stdin: q.Get("stdin") == "1", Setup: q.Get("setup") == "1", Image3: q.Get("image3") == "1"}
 	for _, name := range q["region"] {
 		r := task.Region(name)
 		if r == "" || r.Check() != nil {
@@ -114,6 +122,7 @@ type Unable struct {
 	CPU     int `json:"cpu,omitempty"`     // the processor lacks instructions
 	Client  int `json:"client,omitempty"`  // the client is too old
 	Memory  int `json:"memory,omitempty"`  // too little memory is offered
+	Cores   int `json:"cores,omitempty"`   // too few cores are offered
 	Consent int `json:"consent,omitempty"` // the project or its native programs are not allowed, or the system blocks them
 	Disk    int `json:"disk,omitempty"`    // there is no room for the image, or the system blocks images
 	Region  int `json:"region,omitempty"`

@@ -129,7 +129,7 @@ func (pl *planner) readCells(ctx context.Context) error {
 		return nil
 	}
 	t := pl.Split.Table
-	shared, err := pl.inputSize("inputs", pl.Inputs, "")
+	shared, err := pl.inputSize("inputs", pl.Inputs, "", false)
 	if err != nil {
 		return err
 	}

@@ -58,6 +58,8 @@ type JobFile struct {
 	Env   []string // NAME=value, with the same placeholders as Args
 	Mkdir []string // empty directories that tasks start with, in addition to those that a script writes to
 
+	Workspace task.Workspace // results, checkpoint, progress, limits.cores and limits.scratch
+
 	InheritsInputs bool // the plan is for Plan.InPlaceOf, so tasks get more inputs than are listed here
 
 	Gather string // the absolute directory to pass to Gathering.Write, or ""; backends do not use it

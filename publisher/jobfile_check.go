@@ -29,6 +29,9 @@ func (f *JobFile) validate(known []Mistake) (more []Mistake) {
 	spec := f.spec()
 	stand := task.EmptyDigest // for every digest and size that only the files can tell
 	spec.Program, spec.Meter = stand, 1
+	if spec.Setup.HasWorkspace() && filepath.Ext(f.Program) != ".wasm" {
+		spec.Meter = task.MeterLinuxAMD64 // only Plan can tell
+	}
 	listed, _ := f.splitInputs(0)
 	for _, in := range listed {
 		spec.Inputs = append(spec.Inputs, task.Input{Path: in.Path, Blob: stand, Size: 1})
@@ -87,7 +90,7 @@ func (f *JobFile) missing() (m []Mistake) {
 func (f *JobFile) spec() task.JobSpec {
 	s := task.JobSpec{
 		Name: f.Name, Args: slices.Concat(f.Command, f.Args), Check: f.Check, Limits: f.Limits, Seed: f.Seed, Collect: f.Collect, Regions: f.Regions, Slack: f.Slack,
-		Split: f.Split.split(), Reuse: f.Reuse, Stdin: f.Stdin, Setup: task.NewSetup(f.Env, f.Mkdir, ""),
+		Split: f.Split.split(), Reuse: f.Reuse, Stdin: f.Stdin, Setup: f.setup(f.Env, f.Mkdir, "", false),
 	}
 	if p := f.Proof; p != nil {
 		s.Prove = &task.Prove{Limits: p.Limits}

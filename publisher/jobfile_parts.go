@@ -72,6 +72,7 @@ func (r *yamlReader) check(n *yaml.Node, f *JobFile) {
 // inherited are the job's limits for another of its programs. Where the job names none on work, a script has its own.
 func (r *yamlReader) inherited(f *JobFile, program *yaml.Node) task.Limits {
 	l := f.Limits
+	l.Memory = min(l.Memory, task.MaxMemory)
 	if program != nil && r.Lines["limits.work"] == 0 {
 		l.Work = DefaultWork(program.Value)
 	}
@@ -113,7 +114,14 @@ func (r *yamlReader) bound(n *yaml.Node) uint32 {
 
 // limits are read over a base that holds for what is not said.
 func (r *yamlReader) limits(at string, n *yaml.Node, base task.Limits) task.Limits {
-	k := r.keys(at, n, "{work: 20G, memory: 64MiB, wall: 10m}", "work", "memory", "output", "wall", "deadline")
+	return r.limitValues(at, n, r.limitKeys(at, n), base)
+}
+
+func (r *yamlReader) limitKeys(at string, n *yaml.Node, more ...string) map[string]*yaml.Node {
+	return r.keys(at, n, "{work: 20G, memory: 64MiB, wall: 10m}", append([]string{"work", "memory", "output", "wall", "deadline"}, more...)...)
+}
+
+func (r *yamlReader) limitValues(at string, n *yaml.Node, k map[string]*yaml.Node, base task.Limits) task.Limits {
 	l := task.Limits{
 		Work:     r.amount(at+".work", k["work"], ParseWork, base.Work, "an instruction count, such as 20G"),
 		Memory:   r.amount(at+".memory", k["memory"], ParseMemory, base.Memory, "a size, such as 64MiB"),

@@ -112,6 +112,9 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 	if err := pl.planPrograms(ctx, p, runtime, tell); err != nil {
 		return nil, err
 	}
+	if p.Spec.Setup.HasWorkspace() && pl.limitIsDefault("limits", "work") && pl.ChosenLimits.Work == 0 {
+		p.Spec.Limits.Work = max(p.Spec.Limits.Work, pl.nativeWork())
+	}
 	if t := pl.Split.Table; t != nil {
 		p.addPages(t.File, &t.read)
 		p.add(pl.cells...)
@@ -122,9 +125,10 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 		return nil, err
 	}
 	defer lines.close()
-	all, err := pl.inputSize("inputs", pl.Inputs, pl.Split.Lines.Path)
+	native := task.PlatformOf(p.Spec.Meter).Native() && pl.Proof == nil // a proof program reads the inputs too
+	all, err := pl.inputSize("inputs", pl.Inputs, pl.Split.Lines.Path, native)
 	if err == nil && pl.Reduce != nil {
-		_, err = pl.inputSize("reduce.inputs", pl.Reduce.Inputs, "")
+		_, err = pl.inputSize("reduce.inputs", pl.Reduce.Inputs, "", false)
 	}
 	if err != nil {
 		return nil, err
@@ -138,7 +142,7 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 	if err != nil {
 		return nil, err
 	}
-	if err := pl.planSetup(ctx, p, archive); err != nil {
+	if err := pl.planSetup(ctx, p, archive, all > pl.inputRoom()); err != nil {
 		return nil, err
 	}
 	if pl.Reduce != nil {
@@ -299,8 +303,11 @@ func (pl *planner) inputRoom() int64 {
 }
 
 // inputSize returns the total size of some inputs. It makes sure that they exist, that they fit into a task, and that their
-// paths differ from each other and from taken on every system, as coordinators require.
-func (pl *planner) inputSize(key string, files []InputFile, taken string) (all int64, err error) {
+// paths differ from each other and from taken on every system, as coordinators require. With onDisk, large files
+// need no memory, unless there are so many files that they travel as an archive.
+func (pl *planner) inputSize(key string, files []InputFile, taken string, onDisk bool) (all int64, err error) {
+	listed, _ := pl.splitInputs(0)
+	onDisk = onDisk && len(listed) == len(files)
 	names := map[string]bool{task.FoldName(taken): true}
 	for i, in := range files {
 		at, name := fmt.Sprintf("%s[%d]", key, i), task.FoldName(in.Path)
@@ -314,7 +321,7 @@ func (pl *planner) inputSize(key string, files []InputFile, taken string) (all i
 		}
 		_ = file.Close() // it was not even read
 		all += local.size
-		if all > pl.inputRoom() {
+		if all > pl.inputRoom() && !onDisk {
 			return 0, pl.fail(at, "with %q, the inputs total %s, because volunteers hold them in memory; use smaller files, or split.lines",
 				clip(in.File), quantity.Excess(all, pl.inputRoom()))
 		}

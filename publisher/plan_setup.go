@@ -14,7 +14,7 @@ import (
 )
 
 // planSetup gives the job its variables and directories. The inputs must have been planned.
-func (pl *planner) planSetup(ctx context.Context, p *Plan, archive string) error {
+func (pl *planner) planSetup(ctx context.Context, p *Plan, archive string, largeInputs bool) error {
 	inputs := pl.splitPaths()
 	for _, in := range pl.Inputs {
 		inputs = append(inputs, in.Path)
@@ -22,7 +22,7 @@ func (pl *planner) planSetup(ctx context.Context, p *Plan, archive string) error
 	for _, in := range p.Spec.Inputs {
 		inputs = append(inputs, in.Path)
 	}
-	named := task.NewSetup(pl.Env, pl.Mkdir, archive)
+	named := pl.setup(pl.Env, pl.Mkdir, archive, largeInputs)
 	for _, dir := range named.OrZero().Dirs {
 		if slices.Contains(inputs, dir) {
 			return pl.fail("mkdir", "%q is the path of an input file; rename one of them", dir)
@@ -33,7 +33,7 @@ func (pl *planner) planSetup(ctx context.Context, p *Plan, archive string) error
 	}
 	script := scriptsOf(pl.job())
 	dirs, warnings := pl.outputDirs(ctx, script, inputs)
-	p.Spec.Setup, p.optionalSetup = task.NewSetup(script.TaskEnv(ctx, inputs), dirs, archive), named == nil
+	p.Spec.Setup, p.optionalSetup = pl.setup(script.TaskEnv(ctx, inputs), dirs, archive, largeInputs), named == nil
 	p.Warnings = slices.Concat(p.Warnings, secretWarnings(pl.Env), warnings, script.SetupWarnings(ctx, &p.Spec))
 	return nil
 }
@@ -68,7 +68,7 @@ func (f *JobFile) WithLayout(ctx context.Context, old task.JobSpec) *task.JobSpe
 	}
 	own, setup := *f, old.Setup.OrZero()
 	own.Env, own.Requirements.Native = setup.Env, true
-	old.Setup = task.NewSetup(own.TaskEnv(ctx, inputs), setup.Dirs, setup.Archive)
+	old.Setup = task.NewSetup(own.TaskEnv(ctx, inputs), setup.Dirs, setup.Archive).WithWorkspace(setup.Workspace)
 	return &old
 }
 
@@ -145,7 +145,7 @@ func (p *ChainPlan) KeepDirsOf(out string) {
 	}
 	spec, old := p.steps[0].Spec, earlier.Spec
 	spec.Check, spec.Compare = old.Check, old.Compare // local runs ignore them
-	spec.Setup = task.NewSetup(spec.Setup.Env, old.Setup.OrZero().Dirs, spec.Setup.Archive)
+	spec.Setup = task.NewSetup(spec.Setup.Env, old.Setup.OrZero().Dirs, spec.Setup.Archive).WithWorkspace(spec.Setup.Workspace)
 	if bytes.Equal(protocol.EncodeSpec(&spec), protocol.EncodeSpec(old)) {
 		p.steps[0].Spec.Setup, p.Chain.Steps[0].Job.Setup = spec.Setup, spec.Setup
 	}

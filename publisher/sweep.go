@@ -46,7 +46,7 @@ func (p *Plan) InPlaceOf(old *task.JobSpec) *Plan {
 	}
 	setup := old.Setup.OrZero()
 	if merged := task.NewSetup(setup.Env, slices.Concat(setup.Dirs, build.Setup.OrZero().Dirs), setup.Archive); merged.Check() == nil {
-		s.Setup = merged
+		s.Setup = merged.WithWorkspace(setup.Workspace)
 	}
 	s.Inputs = slices.Clone(build.Inputs)
 	for _, in := range old.Inputs {

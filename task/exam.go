@@ -61,7 +61,7 @@ func (p *Prove) validate(s *JobSpec) error {
 			beside = append(beside, in.Path)
 		}
 	}
-	err := cmp.Or(validateInputs("check.proof.inputs", p.Inputs, beside...), p.Limits.validate("check.proof"))
+	err := cmp.Or(validateInputs("check.proof.inputs", p.Inputs, beside...), p.Limits.validate("check.proof", MaxMemory))
 	if err == nil && len(p.Args) > 0 {
 		err = validateArgs("check.proof.args", slices.Concat(p.Args, s.Args[p.Skip:]), s.Split.placeholders())
 	}
@@ -118,7 +118,7 @@ func (c *Compare) validate(s *JobSpec) error {
 		return refuse("compare.args: got %d arguments and %d bytes; expected at most %d arguments and %d bytes of text, with no NUL bytes",
 			len(c.Args), len(strings.Join(c.Args, "")), MaxArgs, MaxArgBytes)
 	}
-	return cmp.Or(validateInputs("compare.inputs", c.Inputs, ProofDir, ReferenceDir), c.Limits.validate("compare.limits"))
+	return cmp.Or(validateInputs("compare.inputs", c.Inputs, ProofDir, ReferenceDir), c.Limits.validate("compare.limits", MaxMemory))
 }
 
 // Comparison is the task that compares two results.
@@ -166,6 +166,9 @@ func (s *JobSpec) Examine(level uint8, e Exams) *JobSpec {
 	}
 	if level == 0 && s.Compare == nil {
 		exam.Setup = s.Setup
+	}
+	if s.Prove != nil { // the workspace is for the job's own program
+		exam.Setup = exam.Setup.WithWorkspace(nil)
 	}
 	if IsImage(exam.Meter) {
 		exam.Image = s.Image

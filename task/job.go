@@ -170,11 +170,11 @@ func (s *JobSpec) Mistakes() iter.Seq[error] {
 	return func(yield func(error) bool) {
 		for _, part := range []func() error{
 			s.validateHead, s.validateSplit, s.validatePacking, s.validateInputColumns, s.validateInputs, s.validateStdin, s.Check.validate,
-			func() error { return s.Limits.validate("limits") },
+			func() error { return s.Limits.validate("limits", s.Setup.MemoryLimit()) },
 			func() error { return validateArgs("args", s.Args, s.Split.placeholders()) },
 			func() error { return s.Prove.validate(s) },
 			func() error { return s.Compare.validate(s) },
-			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup, s.validateSites,
+			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup, s.validateWorkspace, s.validateSites,
 		} {
 			if err := part(); err != nil && !yield(err) {
 				return
@@ -285,12 +285,12 @@ func (c Check) validate() error {
 	return nil
 }
 
-func (l Limits) validate(field string) error {
+func (l Limits) validate(field string, maxMemory uint64) error {
 	switch {
 	case l.Work == 0 || l.Work > MaxWork:
 		return refuse("%s.work: got %d instructions; expected 1 to %d", field, l.Work, MaxWork)
-	case l.Memory == 0 || l.Memory > MaxMemory || l.Memory%WasmPage != 0:
-		return refuse("%s.memory: got %s; expected a multiple of 64 KiB, up to 4 GiB", field, quantity.ExactBytesText(l.Memory))
+	case l.Memory == 0 || l.Memory > maxMemory || l.Memory%WasmPage != 0:
+		return refuse("%s.memory: got %s; expected a multiple of 64 KiB, up to %s", field, quantity.ExactBytesText(l.Memory), quantity.ExactBytesText(maxMemory))
 	case l.Output > MaxOutput:
 		return refuse("%s.output: got %s", field, quantity.Excess(l.Output, MaxOutput))
 	case l.Wall < MinDeadline || l.Wall > MaxDeadline:

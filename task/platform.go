@@ -84,6 +84,26 @@ func ProcessorClass(arch string, level int, vendor string) string {
 	return class
 }
 
+// CPUInfo returns the /proc/cpuinfo of a task with some cores. It lists the features that all CPUs of an architecture
+// and an x86-64 level have, or none if arch is empty.
+func CPUInfo(cores int, arch string, level int) string {
+	levels := []string{
+		"fpu cx8 cmov mmx fxsr sse sse2 syscall lm",
+		"pni ssse3 cx16 sse4_1 sse4_2 popcnt lahf_lm",
+		"fma movbe xsave avx f16c abm bmi1 avx2 bmi2",
+		"avx512f avx512dq avx512cd avx512bw avx512vl",
+	}
+	features := map[string]string{
+		"amd64": "flags\t\t: " + strings.Join(levels[:min(max(level, 1), len(levels))], " ") + "\n",
+		"arm64": "Features\t: fp asimd\n",
+	}
+	var text strings.Builder
+	for n := range cores {
+		fmt.Fprintf(&text, "processor\t: %d\nphysical id\t: 0\nsiblings\t: %d\ncore id\t\t: %[1]d\ncpu cores\t: %[2]d\napicid\t\t: %[1]d\n%[3]s\n", n, cores, features[arch])
+	}
+	return text.String()
+}
+
 // IsProcessorClass reports whether ProcessorClass can have made a name for a machine of an architecture.
 func IsProcessorClass(arch, class string) bool {
 	rest, ok := strings.CutPrefix(class, arch)

@@ -26,6 +26,12 @@ type Setup struct {
 	Env     []string `msgpack:"e,omitempty" json:"env,omitempty" since:"3"`     // NAME=value; in a JobSpec, values have {placeholders}
 	Dirs    []string `msgpack:"d,omitempty" json:"mkdir,omitempty" since:"3"`   // empty directories under /out, each after its parent
 	Archive string   `msgpack:"a,omitempty" json:"archive,omitempty" since:"3"` // the path of an input that is replaced by the files in it
+
+	Workspace *Workspace `msgpack:"w,omitempty" json:"workspace,omitempty" since:"4"`
+}
+
+func (s *Setup) isEmpty() bool {
+	return len(s.Env)+len(s.Dirs)+len(s.Archive) == 0 && s.Workspace == nil
 }
 
 // OrZero returns a copy of the Setup, which may be nil.
@@ -57,12 +63,12 @@ func (s *Setup) Sets(name string) bool {
 	return slices.ContainsFunc(s.OrZero().Env, func(variable string) bool { return strings.HasPrefix(variable, name+"=") })
 }
 
-// Check returns an error if a variable or a directory is invalid, or if there are too many.
+// Check returns an error if any part of the Setup is invalid or too large.
 func (s *Setup) Check() error {
 	if s == nil {
 		return nil
 	}
-	return cmp.Or(checkEnv(s.Env), checkDirs(s.Dirs))
+	return cmp.Or(checkEnv(s.Env), checkDirs(s.Dirs), s.Workspace.check())
 }
 
 func checkEnv(env []string) error {
@@ -115,7 +121,11 @@ func checkDirs(dirs []string) error {
 
 // Append appends the canonical encoding of a Setup that is not nil.
 func (s *Setup) Append(b []byte) []byte {
-	return appendBytes(appendStrings(appendStrings(b, s.Env), s.Dirs), s.Archive)
+	b = appendBytes(appendStrings(appendStrings(b, s.Env), s.Dirs), s.Archive)
+	if s.Workspace != nil { // last, so that other tasks keep their checksums
+		b = s.Workspace.append(b)
+	}
+	return b
 }
 
 func appendStrings(b []byte, list []string) []byte {
@@ -131,7 +141,7 @@ func (s *Setup) withEnv(env []string) *Setup {
 	if s == nil || len(env) == 0 {
 		return s
 	}
-	return &Setup{Env: env, Dirs: s.Dirs, Archive: s.Archive}
+	return &Setup{Env: env, Dirs: s.Dirs, Archive: s.Archive, Workspace: s.Workspace}
 }
 
 // validateSetup skips verification jobs, whose tasks bring their own variables and inputs.
@@ -143,7 +153,7 @@ func (s *JobSpec) validateSetup() error {
 		return refuse("%v", err)
 	}
 	switch archive := s.Setup.Archive; {
-	case len(s.Setup.Env)+len(s.Setup.Dirs)+len(archive) == 0:
+	case s.Setup.isEmpty():
 		return refuse("setup: it is empty, so it must be omitted")
 	case archive != "" && (archive == s.Stdin || !slices.ContainsFunc(s.Inputs, func(in Input) bool { return in.Path == archive })):
 		return refuse("inputs: the archive %q must be an input other than stdin", clip(archive))

@@ -290,6 +290,7 @@ const (
 	ReasonHostFull   Reason = "host_full"   // the host holds as many attempts as it may
 	ReasonGaveBack   Reason = "gave_back"   // the tasks that wait were given up lately, and machines that have returned more get them first
 	ReasonMemory     Reason = "memory"      // the tasks that wait need more memory than it offers
+	ReasonCores      Reason = "cores"       // the waiting tasks need more cores than it offers
 	ReasonTime       Reason = "time"        // the waiting tasks take longer than the host has left
 	ReasonNative     Reason = "native"      // native programs wait, of projects whose native programs this host does not allow
 	ReasonPlatform   Reason = "platform"    // native programs wait, for another system or processor
@@ -336,6 +337,8 @@ func (r Reason) Sentence() string {
 		return "The waiting tasks were recently abandoned, so they go first to machines that have returned more results; any that remain will be offered to this machine within five minutes."
 	case ReasonMemory:
 		return "The waiting tasks need more memory than this machine offers; raise its memory limit to help."
+	case ReasonCores:
+		return "The waiting tasks each need more cores than this machine offers; if it has more, raise its number of cores to help."
 	case ReasonTime:
 		return "The waiting tasks take longer than this machine has left; a longer allocation could run them."
 	case ReasonNative:

@@ -47,7 +47,7 @@ type Command[R any] struct {
 	Update   updateCommand   `cmd:"" help:"Update to the newest version."`
 
 	Start     startCommand     `cmd:"" help:"Start the client in the background."`
-	Stop      stopCommand      `cmd:"" help:"Stop the client. Long tasks continue at the next start."`
+	Stop      stopCommand      `cmd:"" help:"Stop the client. Tasks with checkpoints continue at the next start; the work of others is lost."`
 	Supervise superviseCommand `cmd:"" hidden:"" help:"Run a client, keep its log, and restart it if it fails."`
 	Install   installCommand   `cmd:"" help:"Install the client as a service that starts automatically."`
 	Uninstall uninstallCommand `cmd:"" help:"Remove the service. Your keys and data are kept."`

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/addons/desktop/cgroup"
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
@@ -137,7 +138,12 @@ func (s *session) serve(a *app, servePage func(context.Context)) error {
 	defer stop()
 	var restart func(*app) error
 	notify := s.simulation == nil && s.Lie == 0 && !urgent() && !onTrial() // demos, tests and trials have no owner to notify
+	var before control.Status
 	err := s.owner.Serve(ctx, notify, s.sensors.Run, servePage, s.followSimulation, s.sampleProject,
+		func(ctx context.Context) {
+			<-ctx.Done()
+			before = s.owner.Status()
+		},
 		func(ctx context.Context) { s.screen.follow(ctx, s.owner) },
 		func(ctx context.Context) {
 			if restart = awaitUpdate(ctx, s.owner); restart != nil {
@@ -159,6 +165,7 @@ func (s *session) serve(a *app, servePage func(context.Context)) error {
 	} else {
 		a.Say("Stopped. Saved for the next start: %s, in %s.", terminal.Plural(kept, "task"), s.Data)
 	}
+	sayLost(a, before)
 	if s.RefereeFor != "" {
 		a.Say("Without a referee, volunteers decide the disputes of %s by vote, and results become final without a sample.", s.RefereeFor)
 	}

@@ -5,14 +5,17 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/service"
 	"github.com/sheafgrid/sheaf/addons/desktop/startup"
 	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
 // runState is the outcome of the start and stop commands.
@@ -121,6 +124,7 @@ func (c *stopCommand) Run(a *app) error {
 		installed, _ := startup.Load("") // falls back to the default client
 		c.Data = installed.Dir
 	}
+	before, _ := control.Ask(a.Context, c.Data, nil) // it may not be running
 	wasRunning, err := service.Stop(a.Context, c.Data)
 	if err != nil {
 		return err
@@ -128,10 +132,24 @@ func (c *stopCommand) Run(a *app) error {
 	a.Print(runState{Changed: wasRunning, Data: c.Data})
 	if wasRunning {
 		a.Say("The client has stopped. To start it again: sheaf client start")
+		sayLost(a, before)
 	} else {
 		a.Say("No client is running in %s.", c.Data)
 	}
 	return nil
+}
+
+// sayLost tells the owner what a stop has cost, given the status just before it.
+func sayLost(a *app, s control.Status) {
+	tasks, work := 0, time.Duration(0)
+	for _, t := range s.Tasks {
+		if t.Seconds >= 1 && !t.Resumable {
+			tasks, work = tasks+1, work+time.Duration(t.Seconds)*time.Second
+		}
+	}
+	if tasks > 0 {
+		a.Say("%s no checkpoint, so %s of computing will be repeated.", terminal.Count(tasks, "task had", "tasks had"), quantity.DurationText(work))
+	}
 }
 
 // superviseCommand is the process that startCommand leaves in the background.

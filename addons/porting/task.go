@@ -56,6 +56,11 @@ func (c *taskRunCommand) Run(a *app) error {
 		useEnvironment(&q, p.environment)
 	}
 	q.Setup = c.setup(a, q.Inputs, p.environment != nil)
+	if p.image != nil || task.PlatformOf(q.Meter).Native() {
+		q.Setup = q.Setup.WithMemory(q.Limits.Memory)
+	} else if q.Limits.Memory > task.MaxMemory {
+		return terminal.Usagef("--memory %s: expected 1 to %d MiB, or a size with its unit; only native programs can have more", c.Memory, task.MaxMemory>>20)
+	}
 	if p.image != nil {
 		if err := c.useImage(a, &q, p.image); err != nil {
 			return err

@@ -252,7 +252,7 @@ func (t *translator) memory(o option, cpus int) int {
 	}
 	mebibytes := math.Ldexp(float64(number(digits))*float64(cpus), 10*(strings.Index("KMGT", unit[:1])-1))
 	if mebibytes == 0 || mebibytes > most { // 0 asks for all of a node's memory
-		t.notes.addf(o.line, "memory is reduced to 4 GiB, the most that a task can have")
+		t.notes.addf(o.line, "memory is reduced to 4 GiB, since few volunteers offer more; a job with requirements can raise limits.memory")
 		return int(most)
 	}
 	return max(int(math.Ceil(mebibytes)), least)

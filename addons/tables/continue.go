@@ -112,7 +112,9 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *sweep, plans []*publi
 	}
 	tasks := uint64(0)
 	for _, p := range plans {
-		if err := cmp.Or(f.ChangeLimits(&p.Spec.Limits), p.Spec.Validate()); err != nil {
+		err := f.ChangeLimits(&p.Spec.Limits)
+		p.Spec.Setup = p.Spec.Setup.WithMemory(p.Spec.Limits.Memory)
+		if err := cmp.Or(err, p.Spec.Validate()); err != nil {
 			return err
 		}
 		tasks += p.Spec.Count(0)

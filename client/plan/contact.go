@@ -20,7 +20,10 @@ func (p *planner) contact() {
 	}
 	p.weigh()
 	reports, by := p.reports()
-	want, low := p.want(), p.low()
+	want, widest, low := p.want(), p.widest(), p.low()
+	if gap := p.gap(); gap > 0 && want <= gap && p.takesWork() {
+		want, widest, low = gap, min(gap, widest), true
+	}
 	at, why := p.nextRoutineCall(want), because(CodeDue, "A check-in with a coordinator is due.")
 	earlier := func(t time.Time, reason Reason) {
 		t = latest(p.now, t)
@@ -46,7 +49,7 @@ func (p *planner) contact() {
 		p.wake(at)
 		return
 	}
-	p.out.Actions = append(p.out.Actions, Action{Kind: Exchange, Want: want, Rest: p.rest(want), Reason: why})
+	p.out.Actions = append(p.out.Actions, Action{Kind: Exchange, Want: want, Widest: widest, Rest: p.rest(want), Reason: why})
 }
 
 // reports is how many reports a call could carry, and when the first of them must be on its way.
@@ -73,10 +76,10 @@ func (p *planner) reports() (n int, by time.Time) {
 func (p *planner) nothingLeft() bool { return p.rules.Finishing && len(p.queue.Attempts) == 0 }
 
 func (p *planner) overall() Reason {
-	running := 0
-	for _, r := range p.why {
+	running, cores := 0, 0
+	for i, r := range p.why {
 		if r.Code == CodeComputing {
-			running++
+			running, cores = running+1, cores+p.queue.Attempts[i].width()
 		}
 	}
 	c := &p.queue.Contact
@@ -88,7 +91,10 @@ func (p *planner) overall() Reason {
 		if running > 1 {
 			text += "s"
 		}
-		if running >= p.cores {
+		if cores > running {
+			text += fmt.Sprintf(" on %d cores", cores)
+		}
+		if cores >= p.cores {
 			text += ", the most allowed right now"
 		}
 		if c.Trouble != "" {
@@ -148,7 +154,10 @@ func AfterReply(now time.Time, want int, r *protocol.ExchangeReply, idle time.Du
 	if r.Soon {
 		next = min(next, max(after, idle/soonPart))
 	}
-	c := Contact{NotBefore: now.Add(after), NotAfter: now.Add(next), Unmet: len(r.Attempts) < want, Reason: r.Reason}
+	for i := range r.Attempts {
+		want -= r.Attempts[i].Task.Setup.Cores()
+	}
+	c := Contact{NotBefore: now.Add(after), NotAfter: now.Add(next), Unmet: want > 0, Reason: r.Reason}
 	if r.RestMillis > 0 {
 		c.RestUntil = now.Add(min(time.Duration(r.RestMillis)*time.Millisecond, longestRest))
 	}
@@ -180,7 +189,7 @@ type buffer struct {
 	typical  time.Duration // expected time of such a task, at most a share
 	held     time.Duration // of what is not computed, no task counting for more than a share
 	reserve  time.Duration // of what has not started
-	tasks    int           // not computed
+	tasks    int           // not computed; here and above, a task counts once for each of its cores
 	measured int           // of programs that were measured, computed ones included
 	unsent   int           // computed, with outputs to be uploaded
 	open     int           // still held once all reports are sent
@@ -238,7 +247,8 @@ func (b *buffer) add(a *Attempt, took time.Duration, starting bool) {
 		b.unsent++
 	case a.computed():
 	default:
-		b.tasks++
+		took *= time.Duration(a.width())
+		b.tasks += a.width()
 		b.held += took
 		if a.Stage < StageRunning && !starting {
 			b.reserve += took
@@ -246,14 +256,19 @@ func (b *buffer) add(a *Attempt, took time.Duration, starting bool) {
 	}
 }
 
+// takesWork reports whether the machine may ask for tasks at all.
+func (p *planner) takesWork() bool {
+	if p.declines() {
+		p.wake(p.queue.Declined.Until)
+		return false
+	}
+	return !p.paused() && !p.rules.Finishing && p.buffer.unsent < 2*p.soon+maxUnsent
+}
+
 // want is how many more attempts to ask for: two a core at first, then at most as many as are held of known programs.
 func (p *planner) want() int {
 	b := &p.buffer
-	if p.declines() {
-		p.wake(p.queue.Declined.Until)
-		return 0
-	}
-	if p.paused() || p.rules.Finishing || b.unsent >= 2*p.soon+maxUnsent {
+	if !p.takesWork() {
 		return 0
 	}
 	room := time.Duration(2*p.soon)*b.share - b.held

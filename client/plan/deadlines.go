@@ -20,7 +20,7 @@ func (p *planner) foresee() {
 	cores, largest := min(p.rules.Cores, p.machine.Cores), uint64(0)
 	for i := range p.queue.Attempts {
 		if a := &p.queue.Attempts[i]; !a.computed() {
-			largest = max(largest, a.Memory)
+			largest = max(largest, a.Memory/uint64(a.width()))
 		}
 	}
 	if p.machine.Memory > 0 && largest > 0 { // as many as have memory for such tasks
@@ -68,8 +68,9 @@ func (p *planner) estimate(i int, a *Attempt) {
 		}
 		return
 	}
-	lane := leastLoaded(p.loads)
-	load := p.loads[lane] + p.machine.Shared.lasts(left)
+	slices.Sort(p.loads)
+	lanes := p.loads[:min(a.width(), len(p.loads))]
+	load := slices.Max(lanes) + p.machine.Shared.lasts(left)
 	lasts, latest, alone := habits.atWorst(load), a.Deadline, habits.atWorst(p.machine.Shared.lasts(left))
 	switch {
 	case !a.begun() && pace.Anew && !habits.fits(left) && habits.Free < habits.Watched:
@@ -81,7 +82,9 @@ func (p *planner) estimate(i int, a *Attempt) {
 	if known && !p.inTime(i, latest.Add(-lasts), alone) {
 		return // where it is not known, a coordinator says when the task is not needed
 	}
-	p.loads[lane] = load
+	for lane := range lanes {
+		lanes[lane] = load
+	}
 	if until := a.Deadline.Sub(p.now); p.tight.load == 0 || until-lasts < p.tight.spare {
 		p.tight = tight{load, until, until - lasts}
 	}
@@ -135,7 +138,7 @@ func (p *planner) awaitsCore(a *Attempt) bool {
 
 // yield finds the running tasks that make room for urgent ones: those with the latest deadlines. free cores are idle.
 func (p *planner) yield(going []int, free int) map[int]bool {
-	if free < 0 || len(p.hurry) == 0 {
+	if free < 0 || len(p.hurry) == 0 || p.packed {
 		return nil
 	}
 	yields, taken := map[int]bool{}, p.taken
@@ -170,7 +173,7 @@ func (p *planner) rush() {
 		}
 	}
 	slices.SortStableFunc(urgent, func(i, k int) int { return p.due(i).Compare(p.due(k)) })
-	for free := p.free(); len(urgent) > 0 && free > 0; urgent = urgent[1:] {
+	for free := p.vacant(); len(urgent) > 0 && free > 0; urgent = urgent[1:] {
 		switch i := urgent[0]; {
 		case !p.fits(i):
 			continue

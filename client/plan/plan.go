@@ -4,9 +4,9 @@
 // It promises:
 //   - V2: nothing of a project that the rules do not allow is fetched or started, and what was started
 //     before the rules changed is stopped. What is not known counts as no.
-//   - No more tasks run at once than the rules and the machine allow.
+//   - No more cores are in use at once than the rules and the machine allow.
 //   - Tasks start in the order of their deadlines, and none after its own. One that would be late goes
-//     before others that have time.
+//     before others that have time. While some need several cores, all take turns instead (see pack).
 //   - A task that this machine would not finish in time is given back early, so that another can compute
 //     it. One that runs goes on as long as it would still be done before anybody else.
 //   - Requests for work start small and at most double what is held. They follow from how long tasks took
@@ -55,6 +55,7 @@ func Decide(now time.Time, rules Rules, machine Machine, queue Queue) Decision {
 	p.returnSurplus()
 	p.freeMemory()
 	p.foresee()
+	p.pack()
 	p.stop()
 	p.rush()
 	p.release()
@@ -82,7 +83,7 @@ type planner struct {
 	machine *Machine
 	queue   *Queue
 
-	cores int    // tasks that may run at once
+	cores int    // that tasks may use at once
 	soon  int    // that may run soon: more, where other clusters use cores that are due to this one
 	idle  Reason // why none may start; empty: they may
 
@@ -94,6 +95,7 @@ type planner struct {
 	brief    map[int]bool    // done within moments, so they keep their place among urgent ones
 	loads    []time.Duration // what each core has to do, as far as it is known
 	tight    tight
+	packed   bool // pack has decided which tasks run
 	why      []Reason
 	gone     map[int]Kind // never Fetch, the zero Kind
 	starting map[int]bool // attempts that this decision starts
@@ -247,6 +249,8 @@ func (p *planner) whyHeld(a *Attempt) Reason {
 		return p.whyIdle()
 	case p.cutOff(a):
 		return p.barred
+	case p.packed:
+		return because(CodeWaiting, "Paused; waiting for %s.", coresText(a))
 	}
 	return because(CodeTooMany, "Paused, because the number of running tasks is currently limited to %d.", p.cores)
 }
@@ -258,7 +262,7 @@ const (
 )
 
 func (p *planner) release() {
-	free := p.free()
+	free := p.vacant()
 	p.each(StageHeld, func(i int, a *Attempt) {
 		most := holdUnsaved
 		if a.Saved {
@@ -282,29 +286,26 @@ func (p *planner) release() {
 
 // free is how many cores are idle after this decision. Attempts that are being stopped hold theirs until they are gone.
 func (p *planner) free() int {
-	n := p.cores - p.count(StageRunning) - len(p.starting)
-	for _, kind := range p.gone {
-		switch kind {
-		case Resume:
-			n--
-		case Hold:
-			n++
+	n := p.cores
+	for i := range p.queue.Attempts {
+		if a := &p.queue.Attempts[i]; a.Stage == StageRunning && p.gone[i] != Hold || p.starting[i] || p.gone[i] == Resume {
+			n -= a.width()
 		}
 	}
 	return n
 }
 
 func (p *planner) start() {
-	free, scarce := p.free(), false
+	free, scarce := p.vacant(), false
 	p.each(StageReady, func(i int, a *Attempt) {
 		switch {
-		case p.starting[i]: // it was urgent
+		case p.why[i].Code != "": // rush or pack has decided
 		case p.idle.Code != "":
 			p.why[i] = p.idle
 		case p.cutOff(a):
 			p.why[i] = p.barred
 		case free <= 0:
-			p.why[i] = because(CodeWaiting, "Ready; waiting for a free core.")
+			p.why[i] = because(CodeWaiting, "Ready; waiting for %s.", coresText(a))
 		case scarce || !p.fits(i):
 			scarce = true // else smaller ones would always go first
 			p.why[i] = because(CodeWaiting, "Ready; waiting for free memory.")
@@ -321,6 +322,9 @@ const maxTransfers = 4 // bounds how many downloads, and how many uploads, go on
 func (p *planner) fetch() {
 	fetching, ready := p.count(StageFetching), p.count(StageReady)-len(p.starting)
 	room := min(p.soon-fetching-ready, maxTransfers-fetching)
+	if p.packed { // any of them may fill a gap
+		room = maxTransfers - fetching
+	}
 	p.each(StageAccepted, func(i int, a *Attempt) {
 		switch {
 		case p.idle.Code != "":

@@ -46,6 +46,7 @@ type Attempt struct {
 	Project   string        // as the publisher signed it
 	Program   task.Digest   // by which its time is estimated
 	Platform  task.Platform // that its program is made for, where that is native
+	Cores     int           // that it uses at once; 0 means one
 	Memory    uint64        // bytes that it may use
 	Overhead  uint64        // further bytes to budget for its process, files and compilation
 	Deadline  time.Time     // by the local clock
@@ -114,7 +115,8 @@ func (k Kind) String() string {
 type Action struct {
 	Kind    Kind
 	Attempt task.AttemptID // of all kinds but Exchange
-	Want    int            // of an exchange: further attempts to ask for
+	Want    int            // of an exchange: further attempts to ask for; one with several cores counts as that many
+	Widest  int            // of an exchange: the most cores that one of them may use
 	Rest    time.Duration  // of an exchange: the rest to ask for
 	Reason  Reason
 }
@@ -170,6 +172,7 @@ const (
 	CodeStopping   Code = "stopping"    // being stopped
 	CodeNotAllowed Code = "not_allowed" // its project is not allowed
 	CodeMemory     Code = "memory"      // it needs more than is offered
+	CodeCores      Code = "cores"       // it needs more cores than are offered
 	CodeCancelled  Code = "cancelled"   // its result is not needed
 	CodeExpired    Code = "expired"     // its deadline passed before it began
 	CodeTooMany    Code = "too_many"    // more run than are allowed now

@@ -18,7 +18,7 @@ type Rules struct {
 	Paused      bool        // nothing runs and nothing is asked for; finished results are still delivered
 	PausedUntil time.Time   // when the pause ends by itself; zero: it does not
 	Finishing   bool        // tasks that were accepted are finished, no further ones are asked for
-	Cores       int         // tasks at once
+	Cores       int         // that tasks may use at once
 	Memory      uint64      // bytes that one task may use
 	Share       int         // percent of the time that a task runs; 0: all of it
 	Disk        uint64      // bytes that the data folder may use; 0: DefaultDisk
@@ -308,6 +308,8 @@ func (r *Rules) refuses(a *Attempt, m *Machine) Reason {
 		return because(CodeNotAllowed, "The task's program is native, and native programs from %s are not allowed on this machine.", a.Project)
 	case a.Platform.Native() && a.Platform != m.Platform:
 		return because(CodeNotAllowed, "The task's program is built for %s on %s, which this machine cannot run.", a.Platform.OS, a.Platform.Arch)
+	case a.Cores > max(min(r.Cores, m.Cores), 1) && r.Cores > 0:
+		return because(CodeCores, "The task needs %d cores, but this machine offers %d.", a.Cores, min(r.Cores, m.Cores))
 	case a.Memory > m.Offers(r) && r.Memory > 0:
 		return because(CodeMemory, "The task may need %s of memory, but this machine offers %s per task.", quantity.BytesText(a.Memory), quantity.BytesText(m.Offers(r)))
 	}

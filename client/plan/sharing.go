@@ -20,7 +20,7 @@ const (
 
 // Demand is what a cluster could use of a machine that it shares with other clusters.
 type Demand struct {
-	Wants  int    // tasks that could run now, including those that are running
+	Wants  int    // cores for the tasks that could run now, including those that are running
 	Urgent bool   // one of its tasks has waited for half of the time in which it must be done
 	Memory uint64 // bytes that its started tasks may use
 }
@@ -65,9 +65,9 @@ func (p *planner) demand() Demand {
 	for i := range p.queue.Attempts {
 		a := &p.queue.Attempts[i]
 		if a.Stage == StageRunning {
-			c.Wants++
+			c.Wants += a.width()
 		}
-		if !p.awaitsCore(a) || p.leaves(i) || p.gone[i] == Stop && a.Stage == StageHeld {
+		if !p.awaitsCore(a) || a.width() > p.widest() || p.leaves(i) || p.gone[i] == Stop && a.Stage == StageHeld {
 			continue
 		}
 		if p.rules.Lent && a.Stage == StageReady && !p.starting[i] {
@@ -76,7 +76,7 @@ func (p *planner) demand() Demand {
 			}
 			memory += a.footprint()
 		}
-		c.Wants++
+		c.Wants += a.width()
 		if p.starting[i] || p.gone[i] == Resume || a.Term <= 0 || p.machine.Shared.Due == 0 {
 			continue
 		}

@@ -300,7 +300,7 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 			Memory: c.exchange.Facts.Memory, Allow: c.exchange.Allow, AllowAll: c.exchange.AllowAll,
 			Native: c.exchange.Native, Class: c.exchange.Facts.Class(), Prefer: c.exchange.Prefer, Referee: h.Referee,
 			Region: c.exchange.Facts.Region, Now: now, Meter: c.exchange.Meter, MatrixSpeed: c.exchange.MatrixSpeed,
-			ImageRoom: c.exchange.ImageRoom,
+			ImageRoom: c.exchange.ImageRoom, Cores: int(c.exchange.Facts.Cores), Widest: int(c.exchange.Widest),
 		}
 		c.host.Machine = s.Cluster().Voter(h.Account, c.exchange.Facts.Machine).Machine
 		c.lost(s, id)

@@ -177,7 +177,7 @@ func (d *Dispatcher) makeTasks(ctx context.Context, c *contact, picks []schedule
 func size(t *task.Task) int {
 	n := 1024
 	setup := t.Setup.OrZero()
-	for _, list := range [][]string{t.Args, setup.Env, setup.Dirs, {setup.Archive}} {
+	for _, list := range [][]string{t.Args, setup.Env, setup.Dirs, t.Setup.Space().Results, {setup.Archive, t.Setup.Space().Progress}} {
 		for _, text := range list {
 			n += len(text) + 8
 		}

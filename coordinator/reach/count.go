@@ -55,10 +55,12 @@ func (f *Fleet) sift(v *protocol.ReachView, offers []*offer, project string, nee
 			v.Unable.System++
 		case !o.class.CanRun(needs.Meter):
 			v.Unable.CPU++
-		case o.outdated || o.meter < client:
+		case o.outdated || o.meter < client || needs.Cores > 0 && o.cores == 0:
 			v.Unable.Client++
 		case o.memory != 0 && o.memory < needs.Memory:
 			v.Unable.Memory++
+		case o.cores < needs.Cores:
+			v.Unable.Cores++
 		case !o.allows(grant, native):
 			v.Unable.Consent++
 		case o.imageRoom < disk: // machines report their room only once they allow native programs

@@ -35,10 +35,11 @@ type Fleet struct {
 	seed, nativeSeed maphash.Seed
 
 	mu      sync.Mutex
-	hosts   []entry     // indexed by host ID
-	shared  int         // how much of sharedGrants is in use
-	scanned int         // how much of scansPerSecond is in use
-	refill  task.Millis // when scanned returns to zero
+	hosts   []entry             // indexed by host ID
+	widest  map[int]task.Millis // until when a machine with so many cores counts as online
+	shared  int                 // how much of sharedGrants is in use
+	scanned int                 // how much of scansPerSecond is in use
+	refill  task.Millis         // when scanned returns to zero
 }
 
 type entry struct {
@@ -56,6 +57,7 @@ type traits struct {
 	class     task.Class
 	country   task.Region
 	memory    uint64 // 0 if the machine does not say
+	cores     int    // 0 if it runs no task with a workspace
 	imageRoom uint64
 	grantSum  uint64 // detects changed permissions without an allocation
 	voter     voters.Voter
@@ -65,7 +67,9 @@ type traits struct {
 }
 
 // NewFleet returns a fleet with no machines.
-func NewFleet() *Fleet { return &Fleet{seed: maphash.MakeSeed(), nativeSeed: maphash.MakeSeed()} }
+func NewFleet() *Fleet {
+	return &Fleet{seed: maphash.MakeSeed(), nativeSeed: maphash.MakeSeed(), widest: map[int]task.Millis{}}
+}
 
 // grant hashes a permission. It takes a name rather than an ID, since owners may allow a project before it exists.
 func (f *Fleet) grant(project string, native bool) uint64 {
@@ -93,6 +97,9 @@ func (f *Fleet) Note(h *schedule.Host, outdated bool) {
 		class: h.Class, country: h.Region.Country(), memory: h.Memory, imageRoom: h.ImageRoom,
 		voter: h.Voter(true), meter: h.Meter, allowAll: h.AllowAll, outdated: outdated,
 	}
+	if h.Widest > 0 {
+		t.cores = max(h.Cores, 1)
+	}
 	f.eachGrant(h, func(hash uint64) { t.grantSum += hash })
 
 	f.mu.Lock()
@@ -105,6 +112,7 @@ func (f *Fleet) Note(h *schedule.Host, outdated bool) {
 	if h.Class.OS == "js" {
 		e.until = h.Now + tabKeptFor
 	}
+	f.widest[min(t.cores, task.MaxCores)] = e.until
 	if e.offer != nil && e.offer.traits == t {
 		return
 	}
@@ -118,6 +126,18 @@ func (f *Fleet) Note(h *schedule.Host, outdated bool) {
 	slices.Sort(grants)
 	e.offer = &offer{t, grants}
 	f.shared += excess(count)
+}
+
+// Widest returns the most cores that a recently seen machine offers to one task, or 0 if none has said.
+func (f *Fleet) Widest(now task.Millis) (most int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for cores, until := range f.widest {
+		if now < until {
+			most = max(most, cores)
+		}
+	}
+	return most
 }
 
 func excess(grants int) int { return max(grants-ownGrants, 0) }

@@ -155,3 +155,17 @@ func TestImage3NeedsNewClients(t *testing.T) {
 		}
 	}
 }
+
+func TestWideTasksCountAsTheirCores(t *testing.T) {
+	for _, want := range []struct {
+		widest, picks int
+		why           task.Reason
+	}{{0, 0, task.ReasonOutdated}, {3, 0, task.ReasonCores}, {4, 2, task.ReasonNone}} {
+		c, j, host := natives(1)
+		h := host(1, "amd64-v3")
+		j.Cores, h.Widest = 4, want.widest
+		if picks, why := For(c, NewOverlay(), h, 6, c.rnd.Uint64N); len(picks) != want.picks || why != want.why {
+			t.Errorf("got %v because %q, want %+v", picks, why, want)
+		}
+	}
+}

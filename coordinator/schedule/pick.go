@@ -201,7 +201,7 @@ func (c *contact) preferred(n int) (picks []Pick) {
 		p := &c.host.Prefer[i]
 		c.allowed = c.groupsOf(p, all)
 		if len(c.allowed) > 0 {
-			picks = c.take(picks, len(picks)+p.Of(n-len(picks)))
+			picks = c.take(picks, c.count(picks)+p.Of(max(n-c.count(picks), 0)))
 		}
 	}
 	c.allowed, c.host.AllowAll = allowed, all

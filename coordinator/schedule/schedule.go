@@ -63,20 +63,24 @@ func For(v View, o *Overlay, h Host, want int, rnd func(n uint64) uint64) ([]Pic
 	} else {
 		picks = c.picks(min(want, room))
 	}
-	if len(picks) < min(want, room) {
+	got := c.count(picks)
+	if got < min(want, room) {
 		c.idles()
 	} else if o.fastestIdle.host == h.ID {
 		o.fastestIdle = fastest{}
 	}
-	return picks, c.why(len(picks), want, room)
+	return picks, c.why(got, want, room)
 }
+
+// count returns how much of a host's request some picks fill. A task counts once for each of its cores.
+func (c *contact) count(picks []Pick) int { return len(picks) + c.moreCores }
 
 // why says why a host got fewer tasks than it wanted.
 func (c *contact) why(got, want, room int) task.Reason {
-	switch got {
-	case want:
+	switch {
+	case got >= want:
 		return task.ReasonNone
-	case room:
+	case got >= room:
 		return task.ReasonHostFull
 	}
 	return c.reason
@@ -99,17 +103,18 @@ func begin(v View, o *Overlay, h Host, rnd func(n uint64) uint64) *contact {
 
 // contact is one host asking.
 type contact struct {
-	view     View
-	overlay  *Overlay
-	host     Host
-	memory   uint64   // bytes that a task may need
-	areas    []*area  // of jobs that may run where it is
-	allowed  []*group // by name, with running jobs; of WebAssembly none where all is allowed
-	rnd      func(n uint64) uint64
-	wasted   int  // tasks looked at in vain
-	abroad   bool // hosts of other countries are there, too
-	passed   int  // jobs that were left for cleaner power
-	keptFree bool // the host is kept for a class without work, and takes nothing long
+	view      View
+	overlay   *Overlay
+	host      Host
+	memory    uint64   // bytes that a task may need
+	areas     []*area  // of jobs that may run where it is
+	allowed   []*group // by name, with running jobs; of WebAssembly none where all is allowed
+	rnd       func(n uint64) uint64
+	moreCores int  // that the picked tasks use beyond one each
+	wasted    int  // tasks looked at in vain
+	abroad    bool // hosts of other countries are there, too
+	passed    int  // jobs that were left for cleaner power
+	keptFree  bool // the host is kept for a class without work, and takes nothing long
 	// What it left to others is there for it again (helpers.go).
 	returned  bool
 	onlyShort bool // see short
@@ -159,11 +164,11 @@ func (c *contact) picks(n int) []Pick {
 		c.wasted = min(c.wasted, maxWasted/2)
 		picks = c.take(picks, n)
 	}
-	if len(picks) < n && c.wasted < maxWasted/2 && (c.waits(untouched) || c.waits(waiting)) {
+	if c.count(picks) < n && c.wasted < maxWasted/2 && (c.waits(untouched) || c.waits(waiting)) {
 		c.because(task.ReasonMemory) // what the host could have computed is given
 	}
 	o.endAside()
-	if len(picks) < n {
+	if c.count(picks) < n {
 		c.greener()
 	}
 	return picks
@@ -206,7 +211,7 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 	o := c.overlay
 	var j *job
 	run := 0 // further tasks that it may give in a row
-	for len(picks) < n && (!c.onlyShort || c.wasted < maxWasted) {
+	for c.count(picks) < n && (!c.onlyShort || c.wasted < maxWasted) {
 		if run == 0 || j.gives() == nowhere {
 			j = c.next()
 			if j == nil {
@@ -228,8 +233,10 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 		switch {
 		case !j.Regions.Admit(c.host.Region):
 			why = task.ReasonRegion // it stands among those for all, as its project has too many kinds
-		case j.clientNeeded() > c.host.Meter:
+		case j.clientNeeded() > c.host.Meter, j.Cores > 0 && c.host.Widest == 0:
 			why = task.ReasonOutdated // likewise
+		case j.Cores > c.host.Widest:
+			why = task.ReasonCores
 		case slices.Contains(c.host.Unfit, j.Stage):
 			why = task.ReasonBrowser
 		case len(c.host.Unreadable) > 0 && c.host.Now < c.host.Unreadable[j.Stage]:
@@ -261,6 +268,7 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 		j.project.helpers.add(c.host.Account)
 		j.fastest.meet(&c.host, stillHelps)
 		j.visit.room--
+		c.moreCores += max(j.Cores-1, 0)
 		if c.host.Rank == Untried {
 			c.host.Rank = Second
 		}
@@ -367,7 +375,7 @@ func (c *contact) waits(q int) bool {
 var reasonRanks = []task.Reason{
 	task.ReasonNone, task.ReasonNoJobs, task.ReasonInFlight, task.ReasonHostFull, task.ReasonOverloaded, task.ReasonFaster, task.ReasonPower,
 	task.ReasonLent, task.ReasonGaveBack, task.ReasonTrial, task.ReasonFailing, task.ReasonEngine, task.ReasonBrowser, task.ReasonRegion, task.ReasonPlatform, task.ReasonClass,
-	task.ReasonNative, task.ReasonImage, task.ReasonOutdated, task.ReasonTime, task.ReasonMemory, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonBarred,
+	task.ReasonNative, task.ReasonImage, task.ReasonOutdated, task.ReasonTime, task.ReasonCores, task.ReasonMemory, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonBarred,
 }
 
 // because notes a reason, unless a known one says more: what a person could change outranks what only waiting can.

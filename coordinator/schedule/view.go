@@ -88,6 +88,7 @@ type JobFacts struct {
 	Open      int        // attempts of the stage that are out
 	Replicate int        // attempts that an untouched task wants
 	Memory    uint64     // bytes that a task needs
+	Cores     int        // see protocol.Needs
 	Disk      uint64     // bytes that its image needs there; 0: it has none
 	AnyClass  bool       // results of different machines can be compared, be they of a native program
 	Pinned    bool       // it is judged by the rules for pinned images
@@ -115,6 +116,8 @@ type Host struct {
 	Open        int      // attempts it holds
 	MayHold     int      // attempts it may hold
 	Memory      uint64   // bytes it offers to one task; 0: not said
+	Cores       int      // that it offers in all
+	Widest      int      // see protocol.Exchange
 	Allow       []string // projects that its owner allows
 	AllowAll    bool     // all projects, but no native program
 	Native      []string // projects whose native programs its owner allows

@@ -1,6 +1,7 @@
 package views
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -23,6 +24,9 @@ func (c *Census) markBlocked(v *state.State, n task.JobNumber, out *protocol.Job
 	case !needsHosts:
 	case lacking != "":
 		out.Blocked = "no-machines"
+	case c.tooNarrow(spec.SetupOf(st.Level).Cores()) && v.StageOpen(id) == 0:
+		out.Blocked, out.Helps = "no-machines", "Resubmitting with a lower limits.cores, or volunteers who offer more cores."
+		out.WaitsFor = fmt.Sprintf("Each task needs %d cores, and no recently seen machine offers that many.", spec.Setup.Cores())
 	case c.deserted(v, n):
 		out.Blocked = "no-machines"
 		if v.StageOpen(id) > 0 {
@@ -30,6 +34,9 @@ func (c *Census) markBlocked(v *state.State, n task.JobNumber, out *protocol.Job
 		}
 	}
 }
+
+// tooNarrow reports whether the recently seen machines all offer fewer cores than a task needs.
+func (c *Census) tooNarrow(cores int) bool { return cores > 1 && c.widest > 0 && c.widest < cores }
 
 // deserted reports whether no machine that could continue a job is online.
 func (c *Census) deserted(v *state.State, n task.JobNumber) bool {
@@ -53,6 +60,7 @@ func (s *Reader) rollCall(c *Census) {
 	if s.Fleet == nil || s.Node.Leader() != s.Name {
 		return
 	}
+	c.widest = s.Fleet.Widest(s.Node.Now())
 	var hosts []task.HostID
 	s.Node.View(func(v *state.State) {
 		for id, h := range v.Registry.OnlineHosts() {

@@ -50,6 +50,7 @@ type Census struct {
 	starved map[task.JobNumber]string // see Reader.Starved
 	calling []task.HostID             // the machines whose calls are not overdue
 	offered *reach.Group              // their offers; nil if this node does not know who is calling
+	widest  int                       // see reach.Fleet.Widest
 
 	withSites *Census // the same, with each machine of a trusted site counted like an account; nil if there are none
 }

@@ -120,7 +120,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 
 // lacks explains why the fleet cannot complete a level of a job. It returns empty strings if the fleet can.
 func lacks(spec *task.JobSpec, level uint8, sampled bool, there *Census, join string) (why, helps string) {
-	memory, native, check := spec.LimitsOf(level).Memory, task.PlatformOf(spec.MeterOf(level)), spec.CheckOf(level)
+	memory, native, check := spec.MemoryOf(level), task.PlatformOf(spec.MeterOf(level)), spec.CheckOf(level)
 	accounts, roomy := len(there.accounts), there.roomy(memory)
 	checkers := there.checkers(spec.MeterOf(level), pinned.Pool(spec, level) != 0)
 	proved := spec.Prove != nil && level == 0

@@ -32,11 +32,13 @@ func Find(l task.Limits, meter uint16, exit task.Exit, message string) Limit {
 	case exit == task.ExitOutputLimit:
 		return upTo(l.Output, task.MaxOutput, Limit{"output", output})
 	case native && strings.Contains(strings.ToLower(message), "no space left"):
-		return upTo(l.Output, task.MaxOutput, Limit{"output", output + " (files in /tmp count as memory instead)"})
+		return upTo(l.Output, task.MaxOutput, Limit{"output", output + " (limits.scratch adds room for files that are not results, and files in /tmp count as memory instead)"})
 	case exit == task.ExitStackOverflow && !native:
 		return Limit{Value: "a call stack of 2 MiB"}
 	case exit == task.ExitFailed && strings.Contains(message, "wall-clock time limit"):
 		return Limit{"wall", quantity.DurationText(time.Duration(l.Wall)*time.Millisecond) + " of wall-clock time"}
+	case outOfMemory.MatchString(message) && native:
+		return Limit{"memory", quantity.ExactBytesText(l.Memory) + " of memory"}
 	case outOfMemory.MatchString(message):
 		return upTo(l.Memory, task.MaxMemory, Limit{"memory", quantity.ExactBytesText(l.Memory) + " of memory"})
 	}
@@ -53,7 +55,7 @@ func upTo(value, highest uint64, l Limit) Limit {
 
 // Advice names the limit and its setting, or returns "" for the zero Limit. Flags do not apply to a reduction.
 func (l Limit) Advice(reduction bool) string {
-	what := cmp.Or(map[string]string{"memory": "it (up to 4GiB)", "output": "the size (up to 1GiB)"}[l.Setting], "it")
+	what := cmp.Or(map[string]string{"memory": "it (up to 4GiB in WebAssembly)", "output": "the size (up to 1GiB)"}[l.Setting], "it")
 	switch {
 	case l.Value == "":
 		return ""

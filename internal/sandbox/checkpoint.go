@@ -21,11 +21,13 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Checkpoint keeps the state of a program in steps, or of one that imports sheaf.checkpointed. Another Run of the same
-// request goes on from there and has the same outcome, also with other limits on work and time.
+// Checkpoint keeps the state of a program in steps, of one that imports sheaf.checkpointed, or of a native program whose
+// task.Workspace asks for it. Another Run of the same request continues from there, also with other limits on work and
+// time. For WebAssembly, it has the same outcome.
 type Checkpoint struct {
 	// Path is the file with the newest state, replaced as a whole and left to the caller in the end. One that is
-	// damaged, or another request's, is removed, and the program begins anew. An empty one holds no state.
+	// damaged, or another request's, is removed, and the program begins anew. An empty one holds no state. A
+	// native program's previous state is kept too, with PreviousSuffix, and is tried before it begins anew.
 	Path string
 
 	// From names a file with a state of a program's trail (OpenPassed) to begin at, unless Path holds one.
@@ -37,8 +39,12 @@ type Checkpoint struct {
 	// Task stands for all that the program reads. The caller computes it: Run does not read inputs in pieces.
 	Task task.Digest
 
-	// Every is how often a state is kept; 0 means once a minute. Saving never takes more than 1 % of the time.
+	// Every is how often a state is kept; 0 means once a minute. A native program's files are saved sooner if
+	// they are small, and when the run is cancelled. Saving never takes more than 1 % of the time.
 	Every time.Duration
+
+	// First, unless it is 0, is when a native program is first saved.
+	First time.Duration
 
 	// Room says whether the file may grow to size, beside the one that it replaces. Otherwise the old one stays.
 	Room func(size int64) bool
@@ -52,6 +58,9 @@ type Checkpoint struct {
 	// Tell gets a sentence when a program goes on from the file, or when the file is of no use.
 	Tell func(text string)
 }
+
+// PreviousSuffix follows Checkpoint.Path in the name of the previous state.
+const PreviousSuffix = ".previous"
 
 const (
 	checkpointMagic = "sheaf checkpoint 1\n"
@@ -75,17 +84,19 @@ func (q *Request) identity() task.Digest {
 type keeper struct {
 	Checkpoint
 	identity task.Digest
+	files    bool // the states are a native program's files
 
 	next    *os.File // the file that is being written; nil: what comes is not kept
 	hash    hash.Hash
 	size    int64
 	started bool      // a state has begun and not ended
 	last    time.Time // the last one began
+	renewed bool      // a state has been kept since the last call of open
 	waiting bool      // the next file is complete, but a virus scanner has prevented its renaming
 }
 
 func newKeeper(q *Request) *keeper {
-	k := &keeper{Checkpoint: *q.Checkpoint, identity: q.identity()}
+	k := &keeper{Checkpoint: *q.Checkpoint, identity: q.identity(), files: q.native()}
 	k.Every = cmp.Or(k.Every, time.Minute)
 	if k.Tell == nil {
 		k.Tell = func(string) {}
@@ -95,8 +106,12 @@ func newKeeper(q *Request) *keeper {
 
 // open returns the state to go on from, and its length; nil if there is none.
 func (k *keeper) open() (*os.File, int64, error) {
+	k.renewed = false
 	f, err := os.Open(k.Path)
 	if errors.Is(err, fs.ErrNotExist) {
+		if k.goBack() {
+			return k.open()
+		}
 		return k.openFrom()
 	}
 	if fsutil.IsBusy(err) {
@@ -113,8 +128,14 @@ func (k *keeper) open() (*os.File, int64, error) {
 	if err == nil {
 		return k.openFrom()
 	}
-	return nil, 0, k.refuse(err)
+	if err := k.refuse(err); err != nil || !k.goBack() {
+		return nil, 0, err
+	}
+	return k.open()
 }
+
+// goBack makes the previous state the newest, and reports whether there was one.
+func (k *keeper) goBack() bool { return k.files && os.Rename(k.Path+PreviousSuffix, k.Path) == nil }
 
 // openFrom returns the state that the program is to begin with, where one is named.
 func (k *keeper) openFrom() (*os.File, int64, error) {
@@ -147,7 +168,11 @@ func (k *keeper) refuse(why error) error {
 	if k.Precious {
 		return fmt.Errorf("sandbox: %w", why)
 	}
-	k.Tell(fmt.Sprintf("is starting from scratch, because its checkpoint is unusable: %s", errors.Join(why, os.Remove(k.Path))))
+	next := "is starting from scratch"
+	if k.files && fsutil.Exists(k.Path+PreviousSuffix) {
+		next = "is going back to its previous checkpoint"
+	}
+	k.Tell(fmt.Sprintf("%s, because its checkpoint is unusable: %s", next, errors.Join(why, os.Remove(k.Path))))
 	return nil
 }
 
@@ -210,7 +235,9 @@ func (k *keeper) take(block []byte) {
 // begin opens the next file, unless the last one is younger than it can be.
 func (k *keeper) begin() error {
 	now := time.Now()
-	if now.Sub(k.last) < k.Every/2 {
+	if k.files { // the parent has asked for this state
+		_ = os.Remove(k.Path + PreviousSuffix) // Room allows for two states
+	} else if now.Sub(k.last) < k.Every/2 {
 		return nil
 	}
 	k.last = now
@@ -260,6 +287,10 @@ func (k *keeper) complete() error {
 
 // replace makes the next file the checkpoint. If either file is in use, begin and drop try again.
 func (k *keeper) replace() error {
+	if k.files {
+		_ = os.Rename(k.Path, k.Path+PreviousSuffix) // there may be none
+	}
+	k.renewed = true
 	err := fsutil.Rename(k.nextPath(), k.Path)
 	k.waiting = fsutil.IsBusy(err)
 	if k.waiting {

@@ -31,6 +31,9 @@ const (
 	frameWalls    frameKind = 'W' // child to parent: what the system has put around it
 	frameState    frameKind = 'S' // child to parent: a part of the program's state; none: it is complete
 
+	frameSave    frameKind = 'K' // parent to child: send a native program's files as its state
+	frameUnsaved frameKind = 'Z' // child to parent: why that state cannot be completed
+
 	// Child to parent: a part of a state of the trail; at its end its digest, the work, and the trail so far.
 	framePassed frameKind = 'M'
 	frameTrail  frameKind = 'R'
@@ -66,6 +69,7 @@ var maxFrame = [256]uint32{
 	frameFailure:     1 + maxFailureText,
 	frameNeed:        2 * binary.MaxVarintLen64,
 	frameState:       maxBlock,
+	frameUnsaved:     maxFailureText,
 	framePassed:      maxBlock,
 	frameTrail:       uint32(passedHead + task.MaxTrail),
 	framePiece:       task.PieceSize,
@@ -201,7 +205,7 @@ func encodeRequest(r *order, e Engine) []byte {
 	for _, in := range r.Inputs {
 		b = appendText(b, in.Path)
 		b = binary.AppendUvarint(b, uint64(in.Size))
-		b = append(b, bit(in.pieced()))
+		b = append(b, bit(in.pieced())+2*bit(in.onDisk()))
 	}
 	if r.Stdin != "" || r.Setup != nil { // else left out: saved states name their request by these bytes (Request.identity)
 		b = appendText(b, r.Stdin)
@@ -229,7 +233,8 @@ func decodeRequest(payload []byte) (r order, e Engine, moduleSize int, err error
 	f.bad = f.bad || !r.prepared && moduleSize > wasm.SizeLimit(r.Meter)
 	r.Args = f.texts(task.MaxArgs)
 	for range f.below(MaxInputs) {
-		in := InputFile{Path: f.text(), Size: int64(f.below(uint64(MaxInputBytes))), inPieces: f.below(1) == 1}
+		in, source := InputFile{Path: f.text(), Size: int64(f.below(uint64(task.MaxInputSize)))}, f.below(2)
+		in.inPieces, in.mounted = source == 1, source == 2
 		if f.bad {
 			break
 		}
@@ -241,6 +246,11 @@ func decodeRequest(payload []byte) (r order, e Engine, moduleSize int, err error
 	}
 	if len(f.b) > 0 {
 		r.Setup = &task.Setup{Env: f.texts(task.MaxArgs), Dirs: f.texts(task.MaxDirs), Archive: f.text()}
+	}
+	if len(f.b) > 0 {
+		r.Setup.Workspace = &task.Workspace{
+			Results: f.texts(task.MaxResults), Cores: uint16(f.below(task.MaxCores)), Scratch: f.uvarint(), Checkpoint: f.below(1) == 1, Progress: f.text(),
+		}
 	}
 	if !f.done() {
 		return order{}, 0, 0, fmt.Errorf("request is truncated or out of range")
@@ -294,7 +304,7 @@ func encodeOutcome(o *Outcome) []byte {
 // decodeOutcome refuses what no program can do within its limits. The digests are still to be computed.
 func decodeOutcome(payload []byte, l task.Limits) (Outcome, error) {
 	f := &fields{b: payload}
-	o := Outcome{Exit: task.Exit(f.below(1<<16 - 1)), Work: f.uvarint(), Memory: f.below(task.MaxMemory), Diagnostic: f.text(), Trail: f.trail()}
+	o := Outcome{Exit: task.Exit(f.below(1<<16 - 1)), Work: f.uvarint(), Memory: f.below(task.MaxNativeMemory), Diagnostic: f.text(), Trail: f.trail()}
 	o.Left = int(f.below(1 << 22)) // Linux has no more processes
 	for range f.below(task.MaxOutputFiles + 2) {
 		out := task.OutputFile{Name: f.text(), Size: int64(f.below(task.MaxOutput))}

@@ -60,6 +60,8 @@ func (r *Request) checkPlatform() error {
 	switch {
 	case p.Native() && p != NativePlatform():
 		return fmt.Errorf("%w: the program is built for %s on %s, but this machine is %s on %s", ErrNoNative, p.OS, p.Arch, runtime.GOOS, runtime.GOARCH)
+	case r.Setup.Cores() > runtime.NumCPU():
+		return fmt.Errorf("%w with %d cores: it has only %d; lower limits.cores, or use a larger machine", ErrNoNative, r.Setup.Cores(), runtime.NumCPU())
 	case r.Meter == task.MeterPinnedAMD64 && cpuid.CPU.X64Level() < 3:
 		return fmt.Errorf("%w: the job's environment needs a CPU with AVX2 and FMA (x86-64 level 3), but this one is level %d; "+
 			"use a newer machine or a cluster, or set a virtual machine's CPU type to \"host\"", ErrNoNative, cpuid.CPU.X64Level())
@@ -80,7 +82,7 @@ func NativeMeter() uint16 {
 	return 0
 }
 
-// nativeTries is the maximum number of attempts to start a native program.
+// nativeTries is the maximum number of attempts to start a native program, including two from unusable checkpoints.
 const nativeTries = 5
 
 // runNative runs an executable or an image.
@@ -103,7 +105,7 @@ func (r run) runNative(ctx context.Context) (o Outcome, err error) {
 	}
 	memory := r.baseMemory() + r.Native.FileMemory(r.Meter, r.Limits.Output) + uint64(len(r.Module))
 	for range nativeTries {
-		if o, err = r.runChild(ctx, memory); !errors.Is(err, child.ErrNotStarted) {
+		if o, err = r.resumeNative(ctx, memory); !errors.Is(err, child.ErrNotStarted) {
 			return o, err
 		}
 	}

@@ -68,11 +68,16 @@ func nativeRequest(t *testing.T, args ...string) sandbox.Request {
 
 func runNative(t *testing.T, q sandbox.Request) (sandbox.Outcome, error) {
 	t.Helper()
+	return nativeRunner(t).Run(t.Context(), q, nil)
+}
+
+func nativeRunner(t *testing.T) sandbox.Runner {
+	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true, Native: container.Runtime{}}.Run(t.Context(), q, nil)
+	return sandbox.Runner{Command: []string{self, "sandbox-child", t.Name()}, Eager: true, Native: container.Runtime{}}
 }
 
 // What a native program finds is the same each time, and nothing of the machine.

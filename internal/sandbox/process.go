@@ -45,13 +45,17 @@ type process struct {
 	mu     sync.Mutex
 	waited bool          // its number may belong to another process by now
 	done   chan struct{} // closed when it is gone
+
+	halted bool // see halt
+	saving bool // see beginSave
+	saved  bool // it has been halted ever since it was last saved
 }
 
 // start starts a child that may use the given bytes of memory. ended kills the child, and releases its cgroup and GPU.
 func (r *run) start(ctx context.Context, memory uint64, wall *wall) (p *process, ended func(), err error) {
 	enter, leave := func(*exec.Cmd) {}, func() {}
 	if r.Group != nil {
-		enter, leave, err = r.Group.Add(memory, child.ThreadLimit(r.Meter))
+		enter, leave, err = r.Group.Add(memory, child.ThreadLimit(r.Meter, r.Setup.Cores()))
 		if err != nil {
 			return nil, nil, fmt.Errorf("sandbox: %w", err)
 		}
@@ -98,6 +102,9 @@ func (r *run) configure(cmd *exec.Cmd, cardMemory *os.File) {
 	set := func(name string, value any) { cmd.Env = append(cmd.Env, fmt.Sprint(name, "=", value)) }
 	if r.native() {
 		r.Native.Prepare(cmd, r.Image)
+	}
+	for n, file := range r.diskFiles() {
+		set(fmt.Sprint(child.InputVariable, n), file)
 	}
 	set(logVariable, 1)
 	if r.shared != nil {
@@ -193,8 +200,30 @@ func (p *process) kill() {
 func (p *process) halt(stop bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.waited {
+	p.halted, p.saved = stop, p.saved && stop
+	if !p.waited && !p.saving {
 		_ = child.Pause(p.cmd.Process, stop) // it may be dead already
+	}
+}
+
+// beginSave pauses a native program but not its supervisor, and postpones the effect of halt until endSave. It does
+// nothing and returns false if the program has not run since it was last saved.
+func (p *process) beginSave() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.saving = !p.waited && !p.saved; p.saving {
+		_ = child.Pause(p.cmd.Process, true)
+		child.Wake(p.cmd.Process)
+	}
+	return p.saving
+}
+
+func (p *process) endSave() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.saving, p.saved = false, p.halted
+	if !p.waited {
+		_ = child.Pause(p.cmd.Process, p.halted)
 	}
 }
 

@@ -21,6 +21,7 @@ type process struct {
 	requests io.Writer
 	replies  io.Reader
 	child    js.Value
+	done     chan struct{} // nil: only saves waits for it
 }
 
 func (r *run) start(context.Context, uint64, *wall) (p *process, ended func(), err error) {
@@ -32,6 +33,10 @@ func (r *run) start(context.Context, uint64, *wall) (p *process, ended func(), e
 	}
 	return p, p.end, nil
 }
+
+// beginSave and endSave are for native programs, which a browser does not run.
+func (*process) beginSave() bool { return false }
+func (*process) endSave()        {}
 
 // startWorker takes the arguments of Child's constructor.
 func startWorker(program string, rehearsed bool, compiled js.Value) *process {

@@ -38,6 +38,7 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 				break
 			}
 			landlock = int(payload[0])
+			r.saves.begin()
 		case frameTranslation:
 			if translated {
 				err = errors.New("received compiled code that was not requested")
@@ -68,12 +69,8 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 			err = r.card.serve(kind, payload)
 		case frameUnit:
 			err = r.units.serve(payload)
-		case frameState:
-			if r.keeper == nil {
-				err = errUnasked
-				break
-			}
-			r.keeper.take(payload)
+		case frameState, frameUnsaved:
+			err = r.receiveState(kind, payload)
 		case framePassed, frameTrail:
 			if !r.passed {
 				err = errUnasked
@@ -88,9 +85,14 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 		case frameOutcome:
 			var o Outcome
 			if o, err = decodeOutcome(payload, r.Limits); err == nil {
+				if r.saves.suspects(o.Exit) {
+					return Outcome{}, fmt.Errorf("%w: the program failed soon after resuming from it (%s)", ErrCheckpoint, o.Exit)
+				}
 				o.Landlock = landlock
 				if o.Exit.Trap() {
 					r.receiveTrap(replies, &buffer, &o)
+				} else if r.dropsStream() {
+					o.Log = r.log.Clean()
 				}
 				err = receiveContents(replies, &buffer, &o, r.Output)
 				return o, err
@@ -102,6 +104,18 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 			return Outcome{}, fmt.Errorf("%w: %w", ErrBadReply, err)
 		}
 	}
+}
+
+// receiveState takes a part of a checkpoint.
+func (r *run) receiveState(kind frameKind, payload []byte) error {
+	switch {
+	case r.saves != nil:
+		return r.saves.receive(kind, payload)
+	case r.keeper == nil || kind != frameState:
+		return errUnasked
+	}
+	r.keeper.take(payload)
+	return nil
 }
 
 // receiveContents reads the outputs' bytes, hands them on or keeps them, and computes their digests.
@@ -146,7 +160,7 @@ func (o *Outcome) keepContent(_ string, size int64) (io.Writer, error) {
 func readReply(replies io.Reader, buffer *[]byte) (frameKind, []byte, error) {
 	kind, payload, err := readFrame(replies, buffer)
 	switch {
-	case err == nil && (kind == frameRequest || kind == framePiece || kind == frameCard || kind == frameCode):
+	case err == nil && (kind == frameRequest || kind == framePiece || kind == frameCard || kind == frameCode || kind == frameSave):
 		return 0, nil, fmt.Errorf("%w: unexpected frame %q", ErrBadReply, byte(kind))
 	case err == nil:
 		return kind, payload, nil

@@ -40,6 +40,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,7 +62,7 @@ const (
 	MaxModule = wasm.MaxBytes
 	// MaxInputs is the most files that a program may find under /in.
 	MaxInputs = child.MaxInputs
-	// MaxInputBytes is the most bytes that they may have together: they lie in the child's memory.
+	// MaxInputBytes is the most bytes that they may have together in the child's memory. See also InputFile.File.
 	MaxInputBytes = int64(2) << 30
 )
 
@@ -113,8 +114,15 @@ type InputFile struct {
 	// returned. It must return when ctx ends. Its error ends the attempt as ErrInput.
 	Piece func(ctx context.Context, n int64, b []byte) error
 
+	// File is the absolute path of a file with exactly this content, if StaysOnDisk. The program then reads that file
+	// instead of a copy in memory, and sees its mode and date; see ShareFile.
+	File string
+
 	inPieces bool // in the child: it is read in pieces
+	mounted  bool // in the child: it has a File
 }
+
+func (f *InputFile) onDisk() bool { return f.File != "" || f.mounted }
 
 // pieced reports whether the file is read in pieces.
 func (f *InputFile) pieced() bool { return f.Piece != nil || f.inPieces }
@@ -161,7 +169,7 @@ func (r *Request) check() error {
 	if r.Stored != nil && r.Digest.IsZero() {
 		return badRequest("a stored program needs a digest")
 	}
-	if err := checkLimits(r.Limits); err != nil {
+	if err := checkLimits(r.Limits, r.Setup.MemoryLimit()); err != nil {
 		return err
 	}
 	if c := r.Checkpoint; c != nil && (c.Path == "" || c.Every < 0 || c.Every > time.Duration(task.MaxDeadline)*time.Millisecond) {
@@ -186,15 +194,15 @@ func (r *Request) check() error {
 	if err := r.Setup.Check(); err != nil {
 		return badRequest("%v", err)
 	}
-	return checkInputs(r.Inputs)
+	return cmp.Or(r.checkWorkspace(), checkInputs(r.Inputs))
 }
 
-func checkLimits(l task.Limits) error {
+func checkLimits(l task.Limits, maxMemory uint64) error {
 	switch {
 	case l.Work == 0 || l.Work > task.MaxWork:
 		return badRequest("invalid work limit of %d instructions; expected 1 to %d", l.Work, task.MaxWork)
-	case l.Memory == 0 || l.Memory > task.MaxMemory || l.Memory%task.WasmPage != 0:
-		return badRequest("invalid memory limit of %d bytes; expected a multiple of 64 KiB, up to 4 GiB", l.Memory)
+	case l.Memory == 0 || l.Memory > maxMemory || l.Memory%task.WasmPage != 0:
+		return badRequest("invalid memory limit of %d bytes; expected a multiple of 64 KiB, up to %d GiB", l.Memory, maxMemory>>30)
 	case l.Output > task.MaxOutput:
 		return badRequest("invalid output limit of %d bytes; expected at most %d", l.Output, task.MaxOutput)
 	case l.Wall <= 0 || l.Wall > task.MaxDeadline:
@@ -209,11 +217,14 @@ func checkInputs(inputs []InputFile) error {
 	}
 	size, paths := int64(0), 0
 	for _, in := range inputs {
+		paths += len(in.Path)
+		if in.onDisk() {
+			continue
+		}
 		if in.Size < 0 || in.Size > MaxInputBytes-size {
 			return badRequest("input %.80q has %d bytes, but the inputs are limited to %d bytes in total", in.Path, in.Size, MaxInputBytes)
 		}
 		size += in.Size
-		paths += len(in.Path)
 	}
 	if paths > maxPathBytes {
 		return badRequest("%d bytes of input paths, at most %d are allowed", paths, maxPathBytes)
@@ -225,11 +236,13 @@ func badRequest(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrBadRequest, fmt.Sprintf(format, args...))
 }
 
-// inputBytes is the size of all inputs together.
+// inputBytes is the size of the inputs that the child holds in memory.
 func (r *Request) inputBytes() uint64 {
 	n := uint64(0)
 	for _, in := range r.Inputs {
-		n += uint64(in.Size)
+		if !in.onDisk() {
+			n += uint64(in.Size)
+		}
 	}
 	return n
 }
@@ -264,7 +277,7 @@ const (
 
 // baseMemory returns the memory that a child needs for itself, the inputs and the program's own memory.
 func (r *Request) baseMemory() uint64 {
-	return r.Limits.Memory + r.inputBytes() + memoryPerInput*uint64(len(r.Inputs)) + processMemory + child.DetectorMemory
+	return r.Limits.Memory + r.Setup.Space().Scratch + r.inputBytes() + memoryPerInput*uint64(len(r.Inputs)) + processMemory + child.DetectorMemory
 }
 
 // memoryNeed returns the memory that a child may use to run a module. This limit backs up the program's own.
@@ -306,7 +319,7 @@ type Outcome struct {
 	// wrote it, so what cannot be shown is replaced.
 	Diagnostic string
 
-	// Log is set after a trap. It also comes with ErrWallLimit, ErrOutgrown and ErrChildDied, and may then lack the last
+	// Log is set after a trap, and if the task's results leave out a stream. It also comes with ErrWallLimit, ErrOutgrown and ErrChildDied, and may then lack the last
 	// tenth of a second. It is no part of the result.
 	Log *task.Log
 
@@ -374,7 +387,7 @@ var (
 	ErrInput = child.ErrInput
 
 	// ErrCheckpoint: a saved state cannot be read. Like the next two, Run returns it only for a Precious one.
-	ErrCheckpoint = errors.New("checkpoint cannot be read")
+	ErrCheckpoint = child.ErrCheckpoint
 
 	// ErrNoCheckpoint: the file that is to hold the state holds something else.
 	ErrNoCheckpoint = errors.New("the file is not a Sheaf checkpoint")

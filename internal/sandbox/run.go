@@ -26,6 +26,7 @@ type run struct {
 
 	keeper *keeper  // stores checkpoints; nil if the request has no Checkpoint
 	saved  *os.File // the checkpoint to resume from, or nil
+	saves  *saves   // asks for checkpoints; only for a native program that has them
 
 	shared *os.File     // a cached translation for the child to map, or nil
 	keep   func([]byte) // receives the child's translation, if it is wanted
@@ -165,7 +166,7 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 		return Outcome{}, err
 	}
 	defer ended()
-	defer context.AfterFunc(ctx, p.kill)()
+	defer r.killWhenDone(ctx, p)()
 	defer r.Hold.over(p, wall)()
 	go watch(ctx, p, memory, cancel)
 	if r.native() && r.Hold != nil {
@@ -251,7 +252,7 @@ func (r *run) send(p *process) error {
 		return err
 	}
 	for _, in := range r.Inputs {
-		if in.pieced() {
+		if in.pieced() || in.onDisk() {
 			continue
 		}
 		content := &inputReader{r: io.NewSectionReader(in.Content, 0, in.Size)}

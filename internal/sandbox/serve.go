@@ -86,7 +86,7 @@ func (s *session) sendIsolation(landlock int) error {
 
 // sendOutcome sends an outcome, and then calls write to send the contents of each of its outputs.
 func (s *session) sendOutcome(o Outcome, write func(w io.Writer, output int) error) error {
-	if o.Exit.Trap() {
+	if o.Exit.Trap() || s.dropsStream() {
 		s.life.sendLog()
 	}
 	err := s.replies.send(frameOutcome, encodeOutcome(&o))
@@ -112,7 +112,7 @@ func (r *replies) send(k frameKind, frame []byte) error {
 		if r.done {
 			return nil
 		}
-	case frameNeed, frameUnit, frameAskOffer, frameBlock, frameRefute, frameState, framePassed, frameTrail, frameWalls:
+	case frameNeed, frameUnit, frameAskOffer, frameBlock, frameRefute, frameState, frameUnsaved, framePassed, frameTrail, frameWalls:
 	default:
 		r.done = true
 	}

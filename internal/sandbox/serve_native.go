@@ -3,11 +3,15 @@
 package sandbox
 
 import (
+	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/dump"
 	"github.com/sheafgrid/sheaf/internal/sandbox/inputarchive"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -27,7 +31,7 @@ func (s *session) serveNative() error {
 	}
 	c, err := native.New(child.Spec{
 		Meter: s.Meter, Args: s.Args, Limits: s.Limits, Seed: s.Seed, Stdin: s.Stdin, ProgramBytes: s.programBytes, InputBytes: s.inputBytes(),
-		Env: s.Setup.OrZero().Env, Dirs: s.Setup.OrZero().Dirs,
+		Env: s.Setup.OrZero().Env, Dirs: s.Setup.OrZero().Dirs, Workspace: s.Setup.OrZero().Workspace,
 	}, s.stdin)
 	if err != nil {
 		return err
@@ -35,19 +39,11 @@ func (s *session) serveNative() error {
 	if err := s.addInputs(c); err != nil {
 		return err
 	}
-	started := func(landlock int) error {
-		if err := s.sendIsolation(landlock); err != nil {
-			return err
-		}
-		s.life.follow(c.Tail)
-		s.life.beat()
-		go s.life.run()
-		return nil
+	parent, err := s.parentOf(c)
+	if err != nil {
+		return err
 	}
-	r, err := c.Run(started, func(work uint64) {
-		s.life.work.Store(work)
-		s.life.apart.Store(int64(work))
-	})
+	r, err := c.Run(parent)
 	if err != nil {
 		return err
 	}
@@ -70,8 +66,59 @@ func (s *session) serveNative() error {
 	})
 }
 
-// addInputs copies all inputs into the container: first those that follow the request, then those that must be
-// requested piece by piece.
+// parentOf connects a container to the parent, once it has its inputs.
+func (s *session) parentOf(c child.Container) (parent child.Parent, err error) {
+	if s.state > 0 {
+		parent.Resume, err = newBlocks(bufio.NewReader(io.LimitReader(s.stdin, s.state)))
+	}
+	saves := make(chan struct{})
+	parent.Saves, parent.Save = saves, newSaver(s.replies, 0).sendFiles
+	parent.Started = func(landlock int) error {
+		if s.Setup.HasWorkspace() {
+			go s.listenForSaves(saves)
+		}
+		if err := s.sendIsolation(landlock); err != nil {
+			return err
+		}
+		s.life.follow(c.Tail)
+		s.life.beat()
+		go s.life.run()
+		return nil
+	}
+	parent.Progress = func(work uint64, done float64) {
+		s.life.work.Store(work)
+		s.life.apart.Store(int64(work))
+		s.life.done(done)
+	}
+	return parent, err
+}
+
+// listenForSaves passes on the parent's requests for a checkpoint, and exits this process when the parent is gone.
+func (s *session) listenForSaves(saves chan<- struct{}) {
+	var buffer []byte
+	for {
+		if kind, _, err := readFrame(s.stdin, &buffer); err != nil || kind != frameSave {
+			os.Exit(1)
+		}
+		saves <- struct{}{}
+	}
+}
+
+// sendFiles sends what write writes as a state, or else the reason why that has failed.
+func (s *saver) sendFiles(write func(io.Writer) error) {
+	w := bufio.NewWriterSize(s, dump.BlockSize)
+	err := write(struct{ io.Writer }{w}) // without ReadFrom, no block exceeds the buffer
+	if err = cmp.Or(err, w.Flush()); err == nil {
+		err = s.end()
+	}
+	if err != nil {
+		text := err.Error()
+		_ = s.replies.send(frameUnsaved, append(newFrame(0), text[:min(len(text), maxFailureText)]...)) // beat notices if the parent is gone
+	}
+}
+
+// addInputs gives the container all inputs: first those that are on the disk or follow the request, then those that must
+// be requested piece by piece.
 func (s *session) addInputs(c child.Container) error {
 	var pieced []int
 	for i, in := range s.Inputs {
@@ -85,6 +132,9 @@ func (s *session) addInputs(c child.Container) error {
 		if err := s.addInput(c, in, io.LimitReader(s.stdin, in.Size)); err != nil {
 			return err
 		}
+	}
+	if s.Setup.HasWorkspace() { // it has no pieces, and a checkpoint may follow
+		return nil
 	}
 	s.pieces.listen(s.stdin) // also exits this process when the parent is gone
 	buffer := make([]byte, task.PieceSize)
@@ -100,6 +150,9 @@ func (s *session) addInputs(c child.Container) error {
 func (s *session) addInput(c child.Container, in InputFile, content io.Reader) error {
 	add := func(path string, size int64) error {
 		return c.AddInput(path, func(w io.Writer) (int64, error) { return io.CopyN(w, content, size) })
+	}
+	if in.mounted {
+		return c.MountInput(in.Path, in.Size)
 	}
 	if !s.isArchive(in.Path) {
 		return add(in.Path, in.Size)

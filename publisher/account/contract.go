@@ -55,10 +55,10 @@ func (a *Account) requireMeter(ctx context.Context, meter uint16, lacks string) 
 // these, it changes them to what an older Sheaf would have submitted. Otherwise it refuses them.
 func (a *Account) fit(ctx context.Context, blobs *[]publisher.Blob, versions []publisher.Version, needsSetup bool, say sayFunc, jobs []*task.JobSpec) error {
 	images := slices.ContainsFunc(versions, func(v publisher.Version) bool { return task.IsImage2(v.Meter) })
-	var sites, setup, columns bool
+	var sites, setup, columns, workspace bool
 	for _, job := range jobs {
 		sites = sites || job.Check.TrustedSites
-		setup = setup || job.Setup != nil
+		setup, workspace = setup || job.Setup != nil, workspace || job.Setup.HasWorkspace()
 		columns = columns || len(job.Split.InputColumns()) > 0
 	}
 	if !sites && !images && !setup && !columns {
@@ -70,6 +70,10 @@ func (a *Account) fit(ctx context.Context, blobs *[]publisher.Blob, versions []p
 	}
 	if columns && !cluster.Samples { // both came with cluster version 4
 		return errors.New("the cluster does not support input columns yet; ask its operator to upgrade it, or use sheaf job run")
+	}
+	if workspace && !cluster.Samples { // likewise
+		return errors.New("the cluster does not support results, checkpoint, progress, limits.cores, limits.scratch, or more than 4 GiB of memory " +
+			"or 2 GiB of inputs yet; ask its operator to upgrade it, or use sheaf job run")
 	}
 	if sites && !cluster.Sites {
 		return errors.New("the cluster does not support trusted sites yet; ask its operator to upgrade it, or submit without --trusted-sites and check.trusted_sites")

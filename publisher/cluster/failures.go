@@ -117,7 +117,7 @@ func (c *Client) addError(ctx context.Context, j protocol.JobView, level uint8, 
 			e.Stderr = terminal.ErrorSummary(e.Traceback, true)
 		}
 	}
-	if r.Exit.Trap() || r.Exit == task.ExitFailed {
+	if r.Exit.Trap() || r.Exit == task.ExitFailed || e.Traceback == "" && c.dropsStderr(ctx, j.Job, level) {
 		log, err := c.TaskLog(ctx, j.Job, level, r.Index)
 		if err == nil {
 			e.Log = &log
@@ -128,8 +128,14 @@ func (c *Client) addError(ctx context.Context, j protocol.JobView, level uint8, 
 	return append(kinds, e)
 }
 
-// TaskLog returns the end of what a task printed before the sandbox stopped it, as one volunteer reported it. Only the
-// job's publisher may read it, and a cluster does not keep it for certain.
+// dropsStderr reports whether a level's results leave out standard error.
+func (c *Client) dropsStderr(ctx context.Context, job task.JobID, level uint8) bool {
+	spec, err := c.Spec(ctx, job)
+	return err == nil && !spec.SetupOf(level).Space().Counts(task.OutputStderr)
+}
+
+// TaskLog returns the end of what a task printed, as one volunteer reported it, if the sandbox stopped the task or its
+// results leave out a stream. Only the job's publisher may read it, and a cluster does not keep it for certain.
 func (c *Client) TaskLog(ctx context.Context, job task.JobID, level uint8, index uint64) (log protocol.TaskLog, err error) {
 	cluster, err := c.account.View(ctx)
 	if err != nil || !cluster.Logs { // a request for an unknown route is retried for long
@@ -191,7 +197,7 @@ func (c *Client) addAgain(ctx context.Context, id task.JobID, kinds []Failure) {
 		if values, err := spec.Values(e.First, page); err == nil {
 			e.Parameters = table.Parameters(spec, values)
 		}
-		if t, err := spec.Task(id, 0, e.First, page); err == nil {
+		if t, err := spec.Task(id, 0, e.First, page); err == nil && !t.Setup.HasWorkspace() { // task run has no flags for one
 			e.Again = runAgain(&t)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 
@@ -88,9 +90,12 @@ func (f *Files) Request(ctx context.Context, t *task.Task) (q sandbox.Request, e
 		if err != nil {
 			return q, err
 		}
-		if file := &q.Inputs[k]; in.Pieces.IsZero() {
+		switch file := &q.Inputs[k]; {
+		case in.Digest == in.Blob && sandbox.StaysOnDisk(t.Setup, in.Path, in.Length) && pathOf(blob) != "":
+			file.File = pathOf(blob)
+		case in.Pieces.IsZero() || t.Setup.HasWorkspace():
 			file.Content = io.NewSectionReader(blob, in.Offset, in.Length)
-		} else {
+		default:
 			file.Content, file.Piece = nil, func(_ context.Context, n int64, b []byte) error {
 				_, err := blob.ReadAt(b, n*task.PieceSize)
 				return err
@@ -98,6 +103,16 @@ func (f *Files) Request(ctx context.Context, t *task.Task) (q sandbox.Request, e
 		}
 	}
 	return q, nil
+}
+
+// pathOf returns the absolute path of a blob that is a file, and otherwise "".
+func pathOf(blob io.ReaderAt) string {
+	file, ok := blob.(*os.File)
+	if !ok {
+		return ""
+	}
+	path, _ := filepath.Abs(file.Name())
+	return path
 }
 
 func (f *Files) run(ctx context.Context, runner sandbox.Runner, t *task.Task) (sandbox.Outcome, error) {

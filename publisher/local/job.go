@@ -121,7 +121,7 @@ func (j *Job) runLevels(ctx context.Context, runner sandbox.Runner, cores int, w
 	done, total := uint64(0), uint64(len(slices.Concat(j.Results...)))
 	for level := range j.Spec.Levels() {
 		g, running := errgroup.WithContext(ctx)
-		g.SetLimit(cores)
+		g.SetLimit(max(1, cores/j.Spec.SetupOf(level).Cores()))
 		for i := uint64(0); i < j.Spec.Count(level) && running.Err() == nil; i++ {
 			g.Go(func() error {
 				r, reused, err := j.decide(running, runner, level, i)
@@ -186,7 +186,7 @@ func (j *Job) decide(ctx context.Context, runner sandbox.Runner, level uint8, i 
 		return failed, false, nil
 	case err == nil && len(r.Outputs) > most:
 		return &Result{Exit: task.ExitFailed, Why: fmt.Sprintf("it left %d files, and the reduction reads %d of each task; lower reduce.fan_in", len(r.Outputs), most)}, false, nil
-	case err == nil && r.Exit.Trap():
+	case err == nil && (r.Exit.Trap() || t.Setup.HasWorkspace()):
 		r = new(*r) // tasks with the same key share the journal's copy
 		r.Unchecked = j.journal.get(uncheckedKey(&t))
 	}

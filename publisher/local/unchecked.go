@@ -14,7 +14,7 @@ import (
 )
 
 // A task that the sandbox stops has no outputs. Its log and its rejected files are a separate record in the journal, and
-// are saved apart from the results.
+// are saved apart from the results. So is the log of a task whose results leave out a stream.
 
 func uncheckedKey(t *task.Task) task.Digest {
 	return task.Sum(fmt.Append(nil, "unchecked ", t.Key()))
@@ -37,7 +37,7 @@ func (j *journal) putUnchecked(t *task.Task, o *sandbox.Outcome) error {
 	return err
 }
 
-// Log returns the end of what a stopped task printed, or nil.
+// Log returns the end of what such a task printed, or nil.
 func (r *Result) Log() *task.Log {
 	if r.Unchecked == nil {
 		return nil

@@ -221,6 +221,14 @@ func (j *job) run(ctx context.Context, request func() (sandbox.Request, error)) 
 	if err != nil {
 		return sandbox.Outcome{}, err
 	}
+	for _, in := range q.Inputs {
+		if in.File != "" { // it is in the store, and must look as it does to volunteers
+			err = errors.Join(err, sandbox.ShareFile(in.File))
+		}
+	}
+	if err != nil {
+		return sandbox.Outcome{}, err
+	}
 	return runner.Run(ctx, q, nil)
 }
 

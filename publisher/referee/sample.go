@@ -56,7 +56,7 @@ func (s *sampler) draw(round validation.Round) (tasks []uint64) {
 // each calls fn for all places in a list of tasks, starting them in order.
 func (s *sampler) each(tasks int, fn func(place int)) {
 	var g errgroup.Group
-	g.SetLimit(s.Cores)
+	g.SetLimit(max(1, s.Cores/s.spec.Setup.Cores()))
 	for place := range tasks {
 		g.Go(func() error { fn(place); return nil })
 	}

@@ -80,7 +80,9 @@ func (s *store) fetch(ctx context.Context, d task.Digest, limit int64) (io.ReadC
 	if err != nil {
 		return nil, fmt.Errorf("%w (%s)", err, d.Short())
 	}
-	userdir.Touch(storePath(d))
+	if info, err := os.Stat(storePath(d)); err == nil && info.Mode()&0o100 == 0 { // otherwise tasks see its date; see sandbox.ShareFile
+		userdir.Touch(storePath(d))
+	}
 	return os.Open(storePath(d))
 }
 

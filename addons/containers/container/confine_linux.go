@@ -44,7 +44,7 @@ func (l *launcher) confine() error {
 			return err
 		}
 	}
-	if err := limitProgram(l.fileSize, child.ThreadLimit(l.meter)); err != nil {
+	if err := l.limitProgram(); err != nil {
 		return err
 	}
 	if err := dropCapabilities(); err != nil {
@@ -83,18 +83,18 @@ const spareAddresses = 64 << 30
 const stackLimit = 8 << 20
 
 // limitProgram lowers the limits of the process to what a program needs.
-func limitProgram(fileSize uint64, threads int) error {
+func (l *launcher) limitProgram() error {
 	limits := child.Limits{
 		{unix.RLIMIT_CORE, 0},
-		{unix.RLIMIT_FSIZE, fileSize}, // writing a longer file kills the program
+		{unix.RLIMIT_FSIZE, l.fileSize}, // writing a longer file kills the program
 		{unix.RLIMIT_NOFILE, 1024},
 		{unix.RLIMIT_STACK, stackLimit},
 		{unix.RLIMIT_MEMLOCK, 0},
 		{unix.RLIMIT_SIGPENDING, 4 * child.MaxThreads}, // the quota is per user, and child.Confine needs some of it
-		{unix.RLIMIT_AS, task.MaxMemory + spareAddresses},
+		{unix.RLIMIT_AS, max(task.MaxMemory, l.memory.Max) + spareAddresses},
 	}
 	if countsPerNamespace() {
-		limits = append(limits, [2]uint64{unix.RLIMIT_NPROC, uint64(threads)})
+		limits = append(limits, [2]uint64{unix.RLIMIT_NPROC, uint64(child.ThreadLimit(l.meter, l.cores))})
 	}
 	if err := limits.Set(); err != nil {
 		return err
@@ -175,20 +175,23 @@ func imageFiles(write landlock.AccessFSSet) []landlock.Rule {
 	}
 }
 
-// enterImage chroots into the image, pins this thread to its current core, and looks up the command.
+// enterImage chroots into the image, pins this thread to its cores, and looks up the command.
 func (l *launcher) enterImage() error {
 	catchSignals() // ignored signals would stay ignored after exec, and pipelines need SIGPIPE
-	if err := errors.Join(unix.Chroot(imageRoot), unix.Chdir(l.dir)); err != nil {
+	enter := unix.Chroot
+	if l.workspace {
+		enter = hideMounts
+	}
+	if err := errors.Join(enter(imageRoot), unix.Chdir(l.dir)); err != nil {
 		return fmt.Errorf("entering the image: %w", err)
 	}
-	own, err := ownCore()
-	if err == nil {
-		err = pin(0, own)
+	var err error
+	if l.Cores, err = firstCores(l.cores); err == nil {
+		err = unix.SchedSetaffinity(0, &l.Cores)
 	}
 	if err != nil {
-		return fmt.Errorf("pinning to one core: %w", err)
+		return fmt.Errorf("pinning to the task's cores: %w", err)
 	}
-	l.Core = uint64(own)
 	return l.findCommand(os.Getenv(argumentVariable+"0"), listOf(environmentVariable))
 }
 

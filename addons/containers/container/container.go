@@ -6,7 +6,7 @@
 //
 //  1. The parent starts the supervisor with a command that it has passed to Prepare.
 //  2. The supervisor is PID 1 in the new namespaces, so the kernel kills the program when the supervisor exits. It calls
-//     Init, New, AddInput for each input, Run, and OpenOutput for each output. These calls change the process
+//     Init, New, AddInput or MountInput for each input, Run, and OpenOutput for each output. These calls change the process
 //     permanently and rely on its exit for cleanup, so a supervisor runs only one program.
 //  3. Run starts the launcher, with the supervisor's own arguments. The launcher calls Launch, which drops all
 //     privileges and executes the program.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -22,6 +21,14 @@ type Container struct {
 	stdout, stderr *os.File
 	paths          map[string]string // the location of each output file, by its name in Result.Outputs
 	special        []string          // the links, pipes and sockets among the outputs
+	parent         child.Parent
+
+	// These are for a task with a workspace.
+	space   task.Workspace // or the zero value
+	out     *os.Root       // /out
+	mounted int            // inputs that stay on the disk
+	carried uint64         // the CPU time before the checkpoint, which Limits.Work no longer includes
+	done    float64        // the latest progress
 
 	// Only images use these.
 	image     *image.Manifest
@@ -42,6 +49,9 @@ func (Runtime) New(spec child.Spec, program io.Reader) (child.Container, error) 
 		return nil, noNamespaces(err)
 	}
 	c := &Container{Spec: spec, paths: map[string]string{}, links: map[string]string{}, work: mirror{}, home: mirror{}}
+	if spec.Workspace != nil {
+		c.space = *spec.Workspace
+	}
 	layOut := c.layOutExecutable
 	if task.IsImage(c.Meter) {
 		layOut = c.layOutImage
@@ -52,40 +62,28 @@ func (Runtime) New(spec child.Spec, program io.Reader) (child.Container, error) 
 	return c, c.root.MkdirAll("in", 0o755)
 }
 
-// AddInput creates the read-only file /in/path, and calls write to fill it. The path must have passed task.CheckPath.
-func (c *Container) AddInput(path string, write func(io.Writer) (int64, error)) error {
-	mode := os.FileMode(0o444)
-	if c.image != nil {
-		mode = 0o555 // the command may be a script among the inputs
-	}
-	err := c.writeFile("in/"+path, mode, write)
-	switch {
-	case err != nil || c.image == nil:
-	case c.image.IsVersion2():
-		err = c.mirrorInput(path)
-	default:
-		top, _, _ := strings.Cut(path, "/")
-		c.links[image.WorkFolder[1:]+"/"+top] = "/in/" + top
-	}
-	if err != nil {
-		return fmt.Errorf("%w: cannot create input file %.80q: %v", child.ErrBadRequest, path, err)
-	}
-	return nil
-}
-
-// Run starts the program, puts this process under a seccomp filter too, and waits for the result. It calls started once,
-// with the program's Landlock version, and then progress several times a second, with the CPU time in nanoseconds.
-func (c *Container) Run(started func(landlock int) error, progress func(work uint64)) (r child.Result, err error) {
+// Run starts the program, puts this process under a seccomp filter too, and waits for the result. It reports progress
+// several times a second.
+func (c *Container) Run(parent child.Parent) (r child.Result, err error) {
+	c.parent = parent
 	if err := c.finishRoot(); err != nil {
 		return r, err
+	}
+	if parent.Resume != nil {
+		if c.carried, err = restore(c.out, parent.Resume); err != nil {
+			return r, fmt.Errorf("%w: %w", child.ErrCheckpoint, err)
+		}
+		c.carried = min(c.carried, c.Limits.Work)
+		c.Limits.Work -= c.carried
 	}
 	p, err := c.start()
 	if _, ok := errors.AsType[commandError](err); ok { // a result, as in a shell: other hosts would do no better
 		r.Exit = highestExit
 		_, err = fmt.Fprintln(c.stderr, "sheaf:", err)
 	} else if err == nil {
-		r, err = p.supervise(started, progress)
+		r, err = p.supervise()
 	}
+	r.Work += c.carried
 	if err == nil {
 		err = c.collect(&r)
 	}

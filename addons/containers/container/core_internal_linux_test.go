@@ -3,6 +3,8 @@ package container
 import (
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestProgramsMoveOnlyToAnIdleCore(t *testing.T) {
@@ -17,7 +19,7 @@ func TestProgramsMoveOnlyToAnIdleCore(t *testing.T) {
 		{passed, passed, false}, // the programs were held, or waited
 	} {
 		after := map[int]time.Duration{0: time.Hour + c.own, 1: time.Minute + c.other}
-		if to, move := idleCore(before, after, 0, passed); move != c.move || move && to != 1 {
+		if _, to, move := idleCore(before, after, &unix.CPUSet{1}, passed); move != c.move || move && to != 1 {
 			t.Errorf("%+v: to %d, %t", c, to, move)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"strconv"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -70,12 +69,14 @@ func (c *Container) finishImage() (err error) {
 		func() error { return c.openStreams(imageDir + "/tmp") },
 		func() error { return mountTmpfs(imageDir+"/tmp", c.Limits.Memory, scratchFiles, 0) },
 		func() error {
-			return mountTmpfs(imageDir+"/out", c.Limits.Output+fileSlack+c.work.size(), outputNodes+1+len(c.work)+len(c.links)+len(c.Dirs), 0)
+			size, nodes := c.outRoom()
+			return mountTmpfs(imageDir+"/out", size, nodes+1+len(c.work)+len(c.links)+len(c.Dirs), 0)
 		},
 		func() error { return c.work.create(c.root, image.WorkFolder[1:]) },
 		c.createHome,
 		func() error { return makeLinks(c.root, c.links) },
 		c.makeDevices,
+		func() error { return errors.Join(mountSmall("proc"), mountSmall("sys")) },
 		c.describeMachine,
 		c.mountProcesses,
 	} {
@@ -109,7 +110,7 @@ func makeLinks(dir *os.Root, targets map[string]string) error {
 
 // mountSmall mounts a tmpfs for a few synthetic files.
 func mountSmall(name string) error {
-	return mountTmpfs(imageDir+"/"+name, 64<<10, 32+namedProcesses, unix.MS_NOEXEC)
+	return mountTmpfs(imageDir+"/"+name, 256<<10, 32+namedProcesses, unix.MS_NOEXEC)
 }
 
 // devices maps the task's devices to the host's. The host's /dev/zero is not used, because mapping it creates shared
@@ -129,35 +130,6 @@ func (c *Container) makeDevices() error {
 		"dev/shm": "/tmp", "dev/fd": "/proc/self/fd",
 		"dev/stdin": "/proc/self/fd/0", "dev/stdout": "/proc/self/fd/1", "dev/stderr": "/proc/self/fd/2",
 	})
-}
-
-// describeMachine fills /proc and /sys with a machine that has one CPU and the task's memory, so that programs divide
-// their work the same way on every host.
-func (c *Container) describeMachine() error {
-	if err := errors.Join(mountSmall("proc"), mountSmall("sys")); err != nil {
-		return err
-	}
-	const processors = "sys/devices/system/cpu/"
-	possible, err := os.ReadFile("/" + processors + "possible") // allocators size their per-CPU tables by it
-	if err != nil {
-		possible = []byte("0\n")
-	}
-	moreMemory := ""
-	if c.image.IsVersion2() {
-		moreMemory = "Active: 0 kB\nInactive: 0 kB\nShmem: 0 kB\n" // psutil warns if these are missing
-	}
-	for name, text := range map[string]string{
-		processors + "possible": string(possible), processors + "present": "0\n", processors + "online": "0\n", processors + "kernel_max": "8191\n",
-		"proc/cpuinfo": "processor\t: 0\nphysical id\t: 0\nsiblings\t: 1\ncore id\t\t: 0\ncpu cores\t: 1\napicid\t\t: 0\n\n",
-		"proc/uptime":  "0.00 0.00\n", "proc/loadavg": "0.00 0.00 0.00 1/1 1\n",
-		"proc/stat":    "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 0\n",
-		"proc/meminfo": fmt.Sprintf("MemTotal: %[1]d kB\nMemFree: %[1]d kB\nMemAvailable: %[1]d kB\nBuffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n", c.Limits.Memory>>10) + moreMemory,
-	} {
-		if err := c.writeFile(name, 0o444, strings.NewReader(text).WriteTo); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // noProcesses says what to do if the kernel refuses to mount a procfs for the task.

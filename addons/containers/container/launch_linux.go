@@ -54,6 +54,8 @@ type launcher struct {
 	memory    unix.Rlimit
 	fileSize  uint64
 	meter     uint16
+	cores     int
+	workspace bool
 	dir       string // the working directory of an image's command; empty for an executable
 	hint      string // the likely reason if that command cannot be executed
 }
@@ -62,10 +64,12 @@ func newLauncher() (*launcher, error) {
 	memory, err := strconv.ParseUint(os.Getenv(memoryVariable), 10, 64)
 	fileSize, err2 := strconv.ParseUint(os.Getenv(fileSizeVariable), 10, 64)
 	meter, err3 := strconv.ParseUint(os.Getenv(meterVariable), 10, 16)
-	if err = errors.Join(err, err2, err3); err != nil {
+	cores, err4 := strconv.Atoi(os.Getenv(coresVariable))
+	if err = errors.Join(err, err2, err3, err4); err != nil {
 		return nil, err
 	}
 	l := &launcher{memory: unix.Rlimit{Cur: memory, Max: memory}, fileSize: fileSize, meter: uint16(meter), dir: os.Getenv(dirVariable)}
+	l.cores, l.workspace = max(cores, 1), cores > 0
 	if l.arguments, err = syscall.SlicePtrFromStrings(listOf(argumentVariable)); err != nil {
 		return nil, err
 	}

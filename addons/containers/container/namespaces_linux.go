@@ -74,9 +74,12 @@ func (Runtime) ExplainStart(err error) error {
 	return err
 }
 
-// Init is the supervisor's first step, before it reads any untrusted data. It switches to the namespace's user, arranges
-// to die with the parent, closes inherited files, and lowers its priority.
+// Init is the supervisor's first step, before it reads any untrusted data. It opens the inputs that stay on the disk,
+// switches to the namespace's user, arranges to die with the parent, closes inherited files, and lowers its priority.
 func (Runtime) Init() error {
+	if err := openDiskInputs(); err != nil {
+		return err
+	}
 	if id, err := strconv.Atoi(os.Getenv(userVariable)); err == nil {
 		if err := child.SetUser(id); err != nil {
 			return unsupported("switching to the user nobody: %w", err)

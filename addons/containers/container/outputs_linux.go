@@ -65,7 +65,8 @@ func sameName(list task.OutputList) error {
 	return nil
 }
 
-// list returns the streams that are not empty and the files under /out. A directory with a forbidden name is an error
+// list returns the streams that are not empty and the files under /out, as far as they count as results.
+// A directory with a forbidden name is an error
 // that wraps task.ErrBadOutput, because its files may be unreachable.
 func (c *Container) list() (list task.OutputList, err error) {
 	if c.image == nil {
@@ -86,7 +87,7 @@ func (c *Container) list() (list task.OutputList, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if info.Size() > 0 {
+		if info.Size() > 0 && c.space.Counts(name) {
 			list = append(list, task.OutputFile{Name: name, Size: info.Size()})
 		}
 	}
@@ -106,7 +107,9 @@ func (c *Container) listDir(dir string, list *task.OutputList) error {
 			return fs.SkipDir
 		case isMirror && d.IsDir() && d.Name() == "__pycache__":
 			return fs.SkipDir
-		case isMirror && c.work[path].untouched(location, d):
+		case d.IsDir() && !c.space.Counts(name) && task.CheckPath(c.outputPath(path)) != nil:
+			return fs.SkipDir
+		case !c.space.Counts(name), isMirror && c.work[path].untouched(location, d):
 			return nil
 		case d.IsDir():
 			if err := task.CheckPath(c.outputPath(path)); err != nil {
@@ -168,10 +171,9 @@ func (c *Container) streams() map[string]*os.File {
 func (c *Container) Tail(stream string, b []byte) (n int, size int64) {
 	f := c.streams()[stream]
 	if info, err := f.Stat(); err == nil {
-		size = info.Size()
-		n, _ = f.ReadAt(b, max(0, size-int64(len(b))))
+		size = info.Size() // first, so that later output is noticed
 	}
-	return n, size
+	return len(tail(f, b)), size
 }
 
 // OpenOutput opens one of Result.Outputs for ReadAt. The program has exited, so it cannot replace the file with a link.

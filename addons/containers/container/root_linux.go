@@ -60,7 +60,16 @@ func (c *Container) finishRoot() (err error) {
 	if err := finish(); err != nil {
 		return unsupported("setting up the file system: %w", err)
 	}
+	if c.out, err = c.root.OpenRoot("out"); err != nil {
+		return err
+	}
 	return c.makeDirs()
+}
+
+// outRoom returns how many bytes and inodes the program may use under /out.
+func (c *Container) outRoom() (size uint64, nodes int) {
+	scratch := c.space.Scratch
+	return c.Limits.Output + scratch + fileSlack + c.work.size(), outputNodes + int(min(scratch/(16<<10), scratchFiles))
 }
 
 // makeDirs creates the task's directories under /out. Version 1 of images also gets them in its working directory, except
@@ -95,7 +104,12 @@ func mountTmpfs(dir string, size uint64, nodes int, flags uintptr) error {
 }
 
 func readOnly(mount string) error {
-	return unix.Mount("", mount, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY|unix.MS_NOSUID|unix.MS_NODEV, "")
+	var old unix.Statfs_t
+	if err := unix.Statfs(mount, &old); err != nil {
+		return err
+	}
+	const flags = unix.MS_REMOUNT | unix.MS_BIND | unix.MS_RDONLY | unix.MS_NOSUID | unix.MS_NODEV
+	return unix.Mount("", mount, "", flags|uintptr(old.Flags&unix.ST_NOEXEC), "") // a namespace cannot lift the host's noexec
 }
 
 // readProgram reads an executable or a manifest, and checks that it is for the platform that the task names.
@@ -135,12 +149,16 @@ func (c *Container) finishExecutable() error {
 	if err := c.openStreams(buildDir + "/tmp"); err != nil {
 		return err
 	}
-	for _, name := range []string{"/out", "/tmp"} {
-		if err := mountTmpfs(buildDir+name, c.Limits.Output+fileSlack, outputNodes, unix.MS_NOEXEC); err != nil {
-			return err
-		}
+	size, nodes := c.outRoom()
+	err := errors.Join(
+		mountTmpfs(buildDir+"/out", size, nodes, unix.MS_NOEXEC),
+		mountTmpfs(buildDir+"/tmp", c.Limits.Output+fileSlack, outputNodes, unix.MS_NOEXEC),
+		c.bindDevice("null", "null"),
+	)
+	if err == nil && c.Workspace != nil {
+		err = c.describeMachine()
 	}
-	if err := c.bindDevice("null", "null"); err != nil {
+	if err != nil {
 		return err
 	}
 	return readOnly(buildDir)

@@ -23,6 +23,7 @@ import (
 const (
 	meterVariable       = "SHEAF_METER"
 	memoryVariable      = "SHEAF_MEMORY"
+	coresVariable       = "SHEAF_CORES" // 0 for a task without a workspace
 	fileSizeVariable    = "SHEAF_FILE_SIZE"
 	dirVariable         = "SHEAF_FOLDER" // the working directory of an image's command; empty for an executable
 	argumentVariable    = "SHEAF_ARGUMENT"
@@ -35,12 +36,12 @@ const seedVariable = "SHEAF_SEED"
 // ready is what the launcher reports just before it executes the program, in little-endian byte order. If the launcher
 // fails, before or after that report, it writes notReady and the reason.
 type ready struct {
-	PID      uint64 // in the host's /proc
-	Landlock uint64 // the Landlock version in effect
-	Spent    uint64 // the launcher's own CPU time, in nanoseconds
-	Held     uint64 // the launcher's own peak memory, in bytes
-	Core     uint64 // the core that an image's programs are pinned to
-	Diverted bool   // the supervisor must answer requests for file locks
+	PID      uint64      // in the host's /proc
+	Landlock uint64      // the Landlock version in effect
+	Spent    uint64      // the launcher's own CPU time, in nanoseconds
+	Held     uint64      // the launcher's own peak memory, in bytes
+	Cores    unix.CPUSet // those that an image's programs are pinned to
+	Diverted bool        // the supervisor must answer requests for file locks
 }
 
 const (
@@ -52,12 +53,12 @@ const (
 type program struct {
 	*Container
 	ready
-	cmd   *exec.Cmd
-	stat  *os.File      // /proc/PID/stat
-	pages *os.File      // /proc/PID/statm
-	seen  uint64        // the highest memory use observed, including mapped files
-	core  *core         // only for images
-	locks *locks.Server // only for version 2 of images
+	cmd       *exec.Cmd
+	stat      *os.File      // /proc/PID/stat
+	pages     *os.File      // /proc/PID/statm
+	seen      uint64        // the highest memory use observed, including mapped files
+	placement *placement    // only for images
+	locks     *locks.Server // only for version 2 of images
 }
 
 // start starts the launcher, and waits until it has executed the program.
@@ -79,7 +80,7 @@ func (c *Container) start() (*program, error) {
 	p := &program{Container: c, cmd: cmd}
 	if c.image != nil {
 		catchSignals() // an image's programs can signal the supervisor
-		p.core = newCore(proc)
+		p.placement = newPlacement(proc)
 	}
 	if c.image.IsVersion2() {
 		socket, err := c.expectListener()
@@ -122,11 +123,13 @@ func (c *Container) launcherCommand(status *os.File) (cmd *exec.Cmd, err error) 
 	if i := slices.IndexFunc(c.Args, func(a string) bool { return strings.ContainsRune(a, 0) }); i >= 0 {
 		return nil, fmt.Errorf("%w: argument %d contains a NUL byte, which cannot be passed to a native program", child.ErrBadRequest, i+1)
 	}
-	variables := append([]string{fmt.Sprint(seedVariable, "=", c.Seed)}, c.Env...)
-	arguments, environment, fileSize, dir := append([]string{"app"}, c.Args...), variables, c.Limits.Output, ""
+	arguments, fileSize, dir, cores := append([]string{"app"}, c.Args...), c.Limits.Output+c.space.Scratch, "", 0
+	if c.Workspace != nil {
+		cores = c.cores()
+	}
 	stdout, stderr := c.stdout, c.stderr
 	if m := c.image; m != nil {
-		arguments, environment, fileSize, dir = c.Args, m.Variables(variables...), max(c.Limits.Output, c.Limits.Memory), m.Begins()
+		arguments, fileSize, dir = c.Args, max(fileSize, c.Limits.Memory), m.Begins()
 		if stdout, err = c.relay.to(stdout, c.Limits.Output); err == nil {
 			stderr, err = c.relay.to(stderr, c.Limits.Output)
 		}
@@ -137,8 +140,8 @@ func (c *Container) launcherCommand(status *os.File) (cmd *exec.Cmd, err error) 
 	cmd = &exec.Cmd{Path: "/proc/self/exe", Args: os.Args, Stdin: c.stdin, Stdout: stdout, ExtraFiles: []*os.File{status, stderr}}
 	cmd.Env = slices.Concat([]string{
 		child.StageVariable + "=" + child.StageLauncher, dirVariable + "=" + dir, fmt.Sprint(meterVariable, "=", c.Meter),
-		fmt.Sprint(memoryVariable, "=", c.Limits.Memory), fmt.Sprint(fileSizeVariable, "=", fileSize),
-	}, numbered(argumentVariable, arguments), numbered(environmentVariable, environment))
+		fmt.Sprint(memoryVariable, "=", c.Limits.Memory), fmt.Sprint(fileSizeVariable, "=", fileSize), fmt.Sprint(coresVariable, "=", cores),
+	}, numbered(argumentVariable, arguments), numbered(environmentVariable, c.variables()))
 	return cmd, nil
 }
 

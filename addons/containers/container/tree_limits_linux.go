@@ -15,7 +15,7 @@ import (
 const maxSockets = 256
 
 // maxProcesses bounds the kernel's memory for open files and mappings, which threads share but processes do not. It
-// allows 64 workers that each run a command.
+// allows 64 workers that each run a command. Each further core adds room for another.
 const maxProcesses = 150
 
 // exactEvery is the number of polls per call of exactMemory, which takes 10 ms for each GiB.
@@ -23,7 +23,7 @@ const exactEvery = 2
 
 // checkLimits returns an error if the processes together have too many threads or sockets, or too much memory.
 func (t *tree) checkLimits(members []member) error {
-	memory := t.Limits.Memory
+	memory, mostThreads, mostProcesses := t.Limits.Memory, child.ThreadLimit(t.Meter, t.cores()), maxProcesses+2*(t.cores()-1)
 	threads, held := 0, t.scratchMemory()
 	for _, m := range members {
 		threads += m.Threads
@@ -33,10 +33,10 @@ func (t *tree) checkLimits(members []member) error {
 	_, _ = fmt.Fscanf(bufio.NewReader(io.NewSectionReader(t.sockets, 0, 64)), "sockets: used %d", &sockets)
 	t.polls++
 	switch {
-	case threads > child.ThreadLimit(t.Meter):
-		return fmt.Errorf("%w: the task had %d processes and threads, but the limit is %d; start fewer", child.ErrOutgrown, threads, child.ThreadLimit(t.Meter))
-	case len(members) > maxProcesses:
-		return fmt.Errorf("%w: the task had %d processes, but the limit is %d; they share one core, so start fewer", child.ErrOutgrown, len(members), maxProcesses)
+	case threads > mostThreads:
+		return fmt.Errorf("%w: the task had %d processes and threads, but the limit is %d; start fewer", child.ErrOutgrown, threads, mostThreads)
+	case len(members) > mostProcesses:
+		return fmt.Errorf("%w: the task had %d processes, but the limit is %d; start fewer, since they share the task's cores anyway", child.ErrOutgrown, len(members), mostProcesses)
 	case sockets > maxSockets:
 		return fmt.Errorf("%w: the task had %d sockets, but the limit is %d", child.ErrOutgrown, sockets, maxSockets)
 	case held > memory+stackLimit && t.polls%exactEvery != 0:

@@ -28,13 +28,13 @@ type tree struct {
 	sharedWork atomic.Int64 // a copy of worked for serveLocks
 }
 
-// treePollInterval is how often the supervisor checks a tree. On one core, the processes cannot use much between two
-// polls.
+// treePollInterval is how often the supervisor checks a tree. On their few cores, the processes cannot use much between
+// two polls.
 const treePollInterval = 100 * time.Millisecond
 
 // watch waits for the command to exit, and then kills its descendants. The limits apply to all processes together.
-func (t *tree) watch(progress func(uint64)) (child.Result, error) {
-	t.core.number = int(t.Core)
+func (t *tree) watch() (child.Result, error) {
+	t.placement.own = t.Cores
 	locksFailed := make(chan error, 1)
 	if t.locks != nil {
 		go t.serveLocks(locksFailed)
@@ -55,19 +55,22 @@ func (t *tree) watch(progress func(uint64)) (child.Result, error) {
 			}
 			return t.result(left)
 		case exceeded = <-locksFailed:
+		case <-t.parent.Saves:
+			t.save(t.pause(time.Second, func(int) {}), uint64(t.worked))
+			continue
 		case <-ticker.C:
 		}
 		members := t.members()
 		t.count(members)
 		t.sharedWork.Store(int64(t.worked))
-		progress(uint64(t.worked))
+		t.report(uint64(t.worked))
 		if exceeded == nil {
 			exceeded = t.checkLimits(members)
 		}
 		if exceeded != nil || uint64(t.worked) > t.Limits.Work || t.relay.over.Load() {
 			_ = unix.Kill(-1, unix.SIGKILL)
-		} else if to, better := t.core.better(time.Now(), t.worked, slices.ContainsFunc(members, member.wantsCPU)); better {
-			t.move(to)
+		} else if t.placement.improve(time.Now(), t.worked, slices.ContainsFunc(members, member.wantsCPU)) {
+			t.move()
 		}
 	}
 }
@@ -188,17 +191,23 @@ func (t *tree) count(members []member) {
 	t.behind = !t.behind
 }
 
-// move pins all threads to another core. They are stopped meanwhile, so that none can start a new thread on the old
-// core.
-func (t *tree) move(to int) {
+// move pins all threads to the placement's cores. They are stopped meanwhile, so that none can start a new thread on the
+// old ones.
+func (t *tree) move() {
+	t.pause(100*time.Millisecond, func(thread int) { _ = unix.SchedSetaffinity(thread, &t.placement.own) }) // it may have exited
+	_ = unix.Kill(-1, unix.SIGCONT)
+}
+
+// pause stops all processes, and visits their threads until none has been running twice in a row. It reports whether that
+// happened in time.
+func (t *tree) pause(patience time.Duration, visit func(thread int)) bool {
 	_ = unix.Kill(-1, unix.SIGSTOP)
-	defer unix.Kill(-1, unix.SIGCONT)
-	const patience = 100 // in milliseconds
-	for still, tries := 0, 0; still < 2 && tries < patience; tries++ {
+	still := 0
+	for tries := patience.Milliseconds(); still < 2 && tries > 0; tries-- {
 		still++
 		for _, m := range t.members() {
 			for _, thread := range t.pids(fmt.Sprint(m.pid, "/task")) {
-				_ = pin(thread, to) // the thread may have exited
+				visit(thread)
 				if s, _ := t.statOf(fmt.Sprint(m.pid, "/task/", thread)); s.State == 'R' {
 					still = 0
 				}
@@ -208,4 +217,5 @@ func (t *tree) move(to int) {
 			time.Sleep(time.Millisecond)
 		}
 	}
+	return still == 2
 }

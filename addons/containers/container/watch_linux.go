@@ -22,22 +22,22 @@ const pollInterval = 50 * time.Millisecond
 const heldLater = 4 << 20
 
 // supervise installs the supervisor's seccomp filter, and watches the program until it exits.
-func (p *program) supervise(started func(int) error, progress func(uint64)) (child.Result, error) {
+func (p *program) supervise() (child.Result, error) {
 	if err := filters.Supervisor(p.cmd.Process.Pid, p.image != nil, p.locks != nil).Install(); err != nil {
 		return child.Result{}, unsupported("%w", err)
 	}
-	if err := started(int(p.Landlock)); err != nil {
+	if err := p.parent.Started(int(p.Landlock)); err != nil {
 		return child.Result{}, err
 	}
 	if p.image != nil {
-		return (&tree{program: p}).watch(progress)
+		return (&tree{program: p}).watch()
 	}
-	return p.watch(progress)
+	return p.watch()
 }
 
 // watch waits for an executable to exit, and kills it when it exceeds a limit. A program with several threads is paused
-// as needed to use one core on average.
-func (p *program) watch(progress func(uint64)) (child.Result, error) {
+// as needed to use only its own number of cores on average.
+func (p *program) watch() (child.Result, error) {
 	defer p.stat.Close()
 	defer p.pages.Close()
 	ended := p.ended()
@@ -54,13 +54,16 @@ func (p *program) watch(progress func(uint64)) (child.Result, error) {
 			}
 			spent := p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime() - time.Duration(p.Spent)
 			return p.result(max(most, uint64(max(0, spent))))
+		case <-p.parent.Saves:
+			p.save(p.awaitStop(), most)
+			continue
 		case <-ticker.C:
 		}
 		work, err := p.cpuTime()
 		if err != nil {
 			continue // the process has just exited
 		}
-		progress(work)
+		p.report(work)
 		if err := p.checkLimits(); err != nil {
 			_ = p.cmd.Process.Kill()
 			<-ended
@@ -70,13 +73,27 @@ func (p *program) watch(progress func(uint64)) (child.Result, error) {
 		switch {
 		case most > p.Limits.Work:
 			_ = p.cmd.Process.Kill()
-		case ahead.rest(time.Now(), time.Duration(work)):
+		case ahead.rest(time.Now(), time.Duration(work/uint64(p.cores()))):
 			_ = p.cmd.Process.Signal(unix.SIGSTOP)
 		case ahead.resting:
 			_ = p.cmd.Process.Signal(unix.SIGCONT)
 			ahead.resting = false
 		}
 	}
+}
+
+// awaitStop stops an executable, and reports whether all its threads did so within a second.
+func (p *program) awaitStop() bool {
+	_ = p.cmd.Process.Signal(unix.SIGSTOP)
+	for range time.Second.Milliseconds() {
+		var info unix.Siginfo
+		err := unix.Waitid(unix.P_PID, p.cmd.Process.Pid, &info, unix.WSTOPPED|unix.WNOWAIT|unix.WNOHANG, nil)
+		if err != nil || info.Signo != 0 {
+			return err == nil
+		}
+		time.Sleep(time.Millisecond)
+	}
+	return false
 }
 
 // ended returns a channel that receives the result of await, once the process has been reaped.
@@ -148,11 +165,11 @@ func (p *program) result(work uint64) (child.Result, error) {
 func (p *program) checkLimits() error {
 	u, ok := child.ParseStat(reread(p.stat))
 	p.seen = max(p.seen, u.Memory)
-	switch {
+	switch limit := child.ThreadLimit(p.Meter, p.cores()); {
 	case !ok: // the process has just exited
 		return nil
-	case u.Threads > child.MaxThreads:
-		return fmt.Errorf("%w: it had %d threads, but the limit is %d", child.ErrOutgrown, u.Threads, child.MaxThreads)
+	case u.Threads > limit:
+		return fmt.Errorf("%w: it had %d threads, but the limit is %d", child.ErrOutgrown, u.Threads, limit)
 	}
 	most := p.Limits.Memory + stackLimit + p.Held + heldLater
 	if private := p.private(); private > most {

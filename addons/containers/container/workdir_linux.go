@@ -5,9 +5,8 @@ import (
 	"path"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 )
 
 // homeCopies is how many bytes are copied into the home directory. It is in /tmp, so they count towards the task's memory.
@@ -16,7 +15,7 @@ const homeCopies = 4 << 20
 // mirrorInput gives an input its fixed date, and a place in the working directory.
 func (c *Container) mirrorInput(name string) error {
 	source := "in/" + name
-	if err := c.root.Chtimes(source, image.FixedDate(), image.FixedDate()); err != nil {
+	if err := c.root.Chtimes(source, imagedir.FixedDate(), imagedir.FixedDate()); err != nil {
 		return err
 	}
 	info, err := c.root.Lstat(source)
@@ -70,12 +69,7 @@ func (c *Container) linkFromParent() {
 // paths such as /app/rate.txt lead to the inputs too. The paths must not contain symbolic links.
 func (c *Container) coverWithInputs(dir string, names []string) error {
 	for _, name := range names {
-		target := path.Join(imageDir, dir, name)
-		err := unix.Mount(imageDir+"/in/"+name, target, "", unix.MS_BIND, "")
-		if err == nil {
-			err = readOnly(target)
-		}
-		if err != nil {
+		if err := bindReadOnly(imageDir+"/in/"+name, path.Join(imageDir, dir, name)); err != nil {
 			return fmt.Errorf("mounting the input %.80q: %w", name, err)
 		}
 	}

@@ -39,8 +39,6 @@ func image(f seccomp.Filter) seccomp.Filter {
 	f.When(allow, unix.SYS_MKNODAT, seccomp.Arg(2, unix.S_IFMT, unix.S_IFIFO))
 	f.WhenArgIs(allow, unix.SYS_IOCTL, 1, fionbio, fioclex, fionclex, unix.TIOCINQ)
 	f.WhenArgIs(seccomp.Fail(unix.ENOTTY), unix.SYS_IOCTL, 1, unix.TCGETS, unix.TIOCGWINSZ)
-	// A lease on one of the image's files would block other tasks and the host when they open it.
-	f.WhenArgIs(deny, unix.SYS_FCNTL, 1, unix.F_SETLEASE, setDelegation)
 
 	// All processes stay in one process group, through which they are paused, and in one session, which has the lowest
 	// priority. A program that signals the group it believes it has created would hit the whole task.

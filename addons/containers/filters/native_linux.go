@@ -98,6 +98,8 @@ func native(f seccomp.Filter) seccomp.Filter {
 	f.WhenArgIs(deny, unix.SYS_FCNTL, 1, unix.F_SETOWN, unix.F_SETOWN_EX, unix.F_SETSIG, unix.F_NOTIFY)
 	// The kernel's memory for locks counts towards no limit.
 	f.WhenArgIs(pretend, unix.SYS_FCNTL, 1, unix.F_SETLK, unix.F_SETLKW, unix.F_OFD_SETLK, unix.F_OFD_SETLKW)
+	// A lease on a file of the image, or on an input that stays on the disk, would block other tasks and the host.
+	f.WhenArgIs(deny, unix.SYS_FCNTL, 1, unix.F_SETLEASE, setDelegation)
 	// /dev/null is the host's, so a lock on it would affect the whole machine.
 	f.Always(pretend, unix.SYS_FLOCK)
 	f.WhenArgIs(deny, unix.SYS_FCNTL, 1, unix.F_SETPIPE_SZ) // pipe buffers count towards no limit either

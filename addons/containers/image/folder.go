@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 )
 
 // everybody may enter directories and run programs, since tasks may run as another user than the one who unpacked them.
@@ -116,7 +117,7 @@ func fixDates(ctx context.Context, parent *os.Root, name string, dir *node) erro
 			return err
 		}
 	}
-	return parent.Chtimes(name, time.Time{}, FixedDate())
+	return parent.Chtimes(name, time.Time{}, imagedir.FixedDate())
 }
 
 // ownFile is a file whose errors are this machine's fault.

@@ -17,7 +17,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 	"github.com/sheafgrid/sheaf/task"
@@ -181,9 +180,6 @@ const ParentVariable = "SHEAF_PARENT"
 // HomeFolder is the writable directory in which commands find the contents of Manifest.Home.
 const HomeFolder = "/tmp/home"
 
-// FixedDate returns the date of inputs and of the image's directories in version 2. WebAssembly programs see the same.
-func FixedDate() time.Time { return time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) }
-
 // Begins returns the working directory of commands. In version 2, the contents of Folder appear in WorkFolder.
 func (m *Manifest) Begins() string {
 	if m.IsVersion2() {
@@ -192,8 +188,8 @@ func (m *Manifest) Begins() string {
 	return cmp.Or(m.Folder, WorkFolder)
 }
 
-// What commands find in their environment where the image does not say otherwise. A task has one core, and its results
-// are compared.
+// What commands find in their environment where the image does not say otherwise. Most tasks have one core, and their
+// results are compared.
 var usualVariables = []string{
 	"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8", "USER=nobody", "OMP_NUM_THREADS=1", "PYTHONHASHSEED=0",
 }
@@ -219,6 +215,31 @@ func (m *Manifest) Variables(more ...string) (list []string) {
 		}
 	}
 	return list
+}
+
+// WorkspaceVariables returns the variables that adapt the image to a task's workspace, which may be nil. The thread counts
+// that an image's author has chosen stay, unless they are the pins of an environment.
+func (m *Manifest) WorkspaceVariables(w *task.Workspace) (list []string) {
+	if w == nil {
+		return nil
+	}
+	cores := max(1, w.Cores)
+	list = append(list, fmt.Sprint("SHEAF_CORES=", cores))
+	if !(&task.Setup{Env: m.Environment}).Sets("OMP_NUM_THREADS") {
+		list = append(list, fmt.Sprint("OMP_NUM_THREADS=", cores))
+	}
+	if m.Pinned && w.Checkpoint { // programs time their checkpoints by the clock
+		list = append(list, "SHEAF_CLOCK_STEP=real")
+	}
+	if !m.Pinned || cores == 1 {
+		return list
+	}
+	for _, v := range m.Environment {
+		if name, found := strings.CutSuffix(v, "_THREADS=1"); found {
+			list = append(list, fmt.Sprint(name, "_THREADS=", cores))
+		}
+	}
+	return append(list, "SHEAF_POOLS=concurrent", fmt.Sprintf("HWLOC_SYNTHETIC=core:%d pu:1", cores))
 }
 
 // Candidates are the paths that a command's name may stand for, in the order in which a shell tries them.

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 	it "github.com/sheafgrid/sheaf/lab/imagetest"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -78,7 +79,7 @@ func TestVersion2AcceptsMoreLinks(t *testing.T) {
 	if want := "a=new b->a up->../../usr usr/ usr/bin/ usr/bin/hello* usr/d=1"; err != nil || list(t, dir) != want {
 		t.Errorf("got %q, %v, want %q", list(t, dir), err, want)
 	}
-	if info, err := os.Stat(filepath.Join(dir, image.RootName, "usr/bin")); err != nil || !info.ModTime().Equal(image.FixedDate()) {
+	if info, err := os.Stat(filepath.Join(dir, image.RootName, "usr/bin")); err != nil || !info.ModTime().Equal(imagedir.FixedDate()) {
 		t.Errorf("a directory lacks the fixed date: %v, %v", info, err)
 	}
 	for name, c := range badLayers {

@@ -67,7 +67,7 @@ func groups(processors int) []group {
 	noLimit := one("any", "No limit")
 	return []group{
 		{Title: "How much", Fields: []field{
-			pick("cores", "Tasks at once", "Each task uses one CPU core.", "", cores),
+			pick("cores", "CPU cores", "Most tasks use one core, and some use several.", "", cores),
 			pick("cpu_percent", "Tasks run", "Lower values keep fans quiet.", " % of the time", one("100", "All the time"), numbers(" % of the time", 75, 50, 25, 10)),
 			pick("memory_mib", "Memory per task", "Tasks that need more go to other machines.", " MiB", numbers(" MiB", 256, 512, 1024, 2048, 4096, 8192, 16384)),
 			pick("disk_mib", "Disk space", "For programs, inputs and results.", " MiB", numbers(" MiB", 1024, 2048, 5120, 10240, 20480, 51200, 102400)),

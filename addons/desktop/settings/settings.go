@@ -51,7 +51,7 @@ var fields = slices.Concat(taskFields, cardFields)
 
 var taskFields = []field{
 	{
-		"cores", "tasks that may run at once",
+		"cores", "cores that tasks may use at once",
 		func(r *plan.Rules) string { return strconv.Itoa(r.Cores) },
 		func(r *plan.Rules, v string) error { return whole(v, "", "", &r.Cores) },
 	},
@@ -85,7 +85,7 @@ var taskFields = []field{
 		},
 	},
 	{
-		"cores_in_use", "tasks at once while the machine is in use",
+		"cores_in_use", "cores that they may use while the machine is in use",
 		func(r *plan.Rules) string {
 			if !r.When.HeedUser {
 				return anyValue

@@ -311,7 +311,7 @@ func taskOf(t *client.TaskStatus, cluster string, members []protocol.Member) con
 	v := control.Task{
 		Project: control.Full(t.Project, cluster), Page: pageOf(members, "/jobs/"+t.Job.String()),
 		App: t.App, Job: t.Job, JobName: t.JobName, About: t.Description, Level: t.Level, Index: t.Index, Runs: t.Stage == plan.StageRunning,
-		Code: t.Reason.Code, Text: t.Reason.Text, Seconds: t.Running.Seconds(), Done: t.Done, Deadline: t.Deadline,
+		Code: t.Reason.Code, Text: t.Reason.Text, Seconds: t.Running.Seconds(), Done: t.Done, Resumable: t.Resumable, Deadline: t.Deadline,
 	}
 	if d, known := t.Left(); known {
 		v.Left = new(d.Seconds())

@@ -77,6 +77,7 @@ func TestShellAndCompiledPrograms(t *testing.T) {
 	if maps.Equal(plain, m.run(t, 1, draw+":")) || maps.Equal(plain, m.run(t, 1, draw, "BATCH=2")) {
 		t.Error("random bytes do not depend on both the arguments and the environment")
 	}
+	m.run(t, 1, "grep -w avx2 /proc/cpuinfo; cat /proc/cpuinfo | grep -w fma; grep -w sse2 </proc/cpuinfo; ! grep avx512 /proc/cpuinfo")
 	m.run(t, 1, "test $PPID = 1") // this is how the library recognizes the first process
 	m.run(t, 1, "sleep 0.01; test $(date +%Y) -gt 2024", "SHEAF_CLOCK_STEP=real")
 	m.run(t, 1, "test $((-EPOCHSECONDS + EPOCHSECONDS)) = 5", "SHEAF_CLOCK_STEP=5")

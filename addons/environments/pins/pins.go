@@ -8,11 +8,13 @@ import (
 	_ "embed"
 
 	"github.com/sheafgrid/sheaf/addons/environments/lock"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 const (
 	libraryPath = "opt/sheaf/libpins.so"
 	profilePath = "opt/sheaf/Rprofile"
+	cpuInfoPath = "opt/sheaf/cpuinfo" // see preload/machine.c
 )
 
 var (
@@ -29,6 +31,7 @@ var (
 // Files returns the files to add to an image, by their paths relative to its root. site is Python's site-packages.
 func Files(l *lock.Lock, site string) map[string][]byte {
 	files := map[string][]byte{libraryPath: []byte(library), profilePath: []byte(profile)}
+	files[cpuInfoPath] = []byte(task.CPUInfo(1, "amd64", 3))
 	major, minor := release(l.Python)
 	if major == 3 && minor >= 7 {
 		files[site+"/_sheaf_pins.pth"] = []byte("import _sheaf_pins\n")

@@ -45,7 +45,7 @@ var instructions = []string{
 	"TF_ENABLE_ONEDNN_OPTS=0", // the default depends on the processor
 }
 
-// oneThread keeps sums in a fixed order. A task has only one core anyway.
+// oneThread keeps sums in a fixed order. For tasks with several cores, see image.Manifest.WorkspaceVariables.
 var oneThread = []string{
 	"BLIS_NUM_THREADS=1",
 	"KMP_TOPOLOGY_METHOD=flat", // or LLVM's OpenMP would inspect the host's cores; KMP_AFFINITY=disabled crashes it after a fork

@@ -142,14 +142,17 @@ func (t *trial) reduceGroups(ctx context.Context, level uint8, groups [][]*Run) 
 // saved, as when a machine is switched off, and goes on from there.
 func (t *trial) restart(ctx context.Context, samples []*Sample, engines []sandbox.Engine) error {
 	for _, s := range samples {
-		info, err := wasm.Inspect(s.request.Module)
-		if err != nil || SavedBy(&info) == "" || s.CPU() == 0 || s.First().Exit != 0 {
+		if s.CPU() == 0 || s.First().Exit != 0 || !s.canResume() {
 			continue
 		}
-		t.tell(Progress{All: len(engines)})
-		for _, e := range engines {
-			run, err := t.restartOnce(ctx, s, e, s.CPU()/4)
-			for every := s.CPU() / 16; err == nil && run.Err == nil && !run.Restarted && every > 0; every /= 4 {
+		on, first := engines, s.CPU()/4
+		if s.native() { // it needs time to write a checkpoint of its own
+			on, first = engines[:1], min(s.Runs[0].took, s.Runs[1].took)/2
+		}
+		t.tell(Progress{All: len(on)})
+		for _, e := range on {
+			run, err := t.restartOnce(ctx, s, e, first)
+			for every := first / 4; err == nil && run.Err == nil && !run.Restarted && every > 0; every /= 4 {
 				run, err = t.restartOnce(ctx, s, e, every) // most of the time went into the start
 			}
 			if err != nil {
@@ -162,6 +165,14 @@ func (t *trial) restart(ctx context.Context, samples []*Sample, engines []sandbo
 	return nil
 }
 
+func (s *Sample) canResume() bool {
+	if s.native() {
+		return s.task.Setup.Space().Checkpoint
+	}
+	info, err := wasm.Inspect(s.request.Module)
+	return err == nil && SavedBy(&info) != ""
+}
+
 // restartOnce ends a run when it is first saved, at the soonest after every, and has it go on.
 func (t *trial) restartOnce(ctx context.Context, s *Sample, e sandbox.Engine, every time.Duration) (Run, error) {
 	dir, err := os.MkdirTemp("", "sheaf-trial-")
@@ -171,9 +182,12 @@ func (t *trial) restartOnce(ctx context.Context, s *Sample, e sandbox.Engine, ev
 	defer os.RemoveAll(dir)
 	first, end := context.WithCancel(ctx)
 	defer end()
-	run := Run{Engine: e}
+	run := Run{Engine: e, Native: s.native()}
 	q, fetched := counting(s.request)
-	q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(dir, "state"), Every: max(time.Microsecond, every), Kept: end}
+	q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(dir, "state"), Every: max(time.Microsecond, every), Kept: end, Precious: run.Native}
+	if run.Native {
+		q.Checkpoint.First = q.Checkpoint.Every
+	}
 	run.Outcome, run.Err = t.execute(first, e, q)
 	saved := first.Err() != nil && ctx.Err() == nil
 	if saved && (run.Err == nil || errors.Is(run.Err, context.Canceled)) { // a quick program finishes before it is stopped

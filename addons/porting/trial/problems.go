@@ -19,6 +19,8 @@ import (
 // intended, so it is a problem only if every sampled task has one.
 func (f *Report) findProblems(spec *task.JobSpec) {
 	f.Problems.add(limits{spec.Limits, "limits"}.problems(f.Samples)...)
+	f.Problems.add(unmatchedResults(spec.Setup.Space().Results, f.Samples)...)
+	f.adviseOnResuming()
 	if r := spec.Reduce; r != nil {
 		if reads, most := Bytes(r.FanIn)*f.Output.Most, Bytes(sandbox.MaxInputBytes); reads > most {
 			f.Problems.addf("The reduction: the outputs of %d tasks total %s, but one task can read at most %s. Lower reduce.fan_in, or write less output.", r.FanIn, reads, most)
@@ -146,6 +148,8 @@ func (l limits) whyNoOutcome(r Run) string {
 		return ""
 	case errors.Is(r.Err, sandbox.ErrEngine) && r.Engine == sandbox.EngineInterpreter:
 		return "" // the interpreter has the smallest call stack, and few machines depend on it
+	case errors.Is(r.Err, sandbox.ErrCheckpoint) && r.Native:
+		return fmt.Sprintf("failed when it was interrupted and resumed (%v). %s", r.Err, notResumable)
 	case errors.Is(r.Err, sandbox.ErrWallLimit):
 		return fmt.Sprintf("exceeded %s.wall (%s). Make tasks smaller, or raise that limit; many machines are slower than this one.",
 			l.key, quantity.DurationText(time.Duration(l.Wall)*time.Millisecond))
@@ -166,8 +170,11 @@ func difference(a, b Run) string {
 	forExit := "Limit the recursion depth."
 	forOutput := "The usual cause is printing or storing a NaN: check with isnan, and write a fixed string instead."
 	switch {
+	case a.Native && b.Restarted:
+		how, forExit = "once without and once with an interruption", notResumable
+		forOutput = suggestResults(a.Outputs, b.Outputs) + notResumable
 	case a.Native:
-		how, forExit, forOutput = "twice", nativeCauses, nativeCauses
+		how, forExit, forOutput = "twice", nativeCauses, suggestResults(a.Outputs, b.Outputs)+nativeCauses
 	case b.Restarted:
 		how = fmt.Sprintf("on %s, and on %s from a checkpoint", a.Engine, b.Engine)
 	case a.Engine == b.Engine:
@@ -181,6 +188,10 @@ func difference(a, b Run) string {
 	}
 	return fmt.Sprintf("ran %s with the same output but different instruction counts, %d and %d. Volunteers' results would not agree. Please report this bug, and include the program.", how, a.Work, b.Work)
 }
+
+// notResumable is the advice for a native program whose result changes when it is interrupted.
+const notResumable = "With checkpoint: files, the command runs again on the files that it had written, and with empty streams. " +
+	"Make it continue exactly, set compare to allow small differences, or remove checkpoint."
 
 // nativeCauses is the advice for a native program that is not deterministic.
 const nativeCauses = "The usual causes are timestamps, random numbers, and threads that sum values in varying order; " +

@@ -94,6 +94,8 @@ type Run struct {
 	// left other bytes, and what it says if it does not.
 	Equal   bool
 	Differs string
+
+	took time.Duration // from its start to its end
 }
 
 // On names what ran the program.
@@ -192,7 +194,7 @@ func (s *Sample) native() bool { return task.PlatformOf(s.request.Meter).Native(
 // runOn runs each sample Repeats times on each engine, and a native program as often without any.
 func (t *trial) runOn(ctx context.Context, samples []*Sample, engines []sandbox.Engine) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(max(1, t.Parallel))
+	g.SetLimit(max(1, t.Parallel/t.Plan.Spec.Setup.Cores()))
 	for _, s := range samples {
 		before, on := len(s.Runs), engines
 		if s.native() {
@@ -231,6 +233,7 @@ func (t *trial) runOnce(ctx context.Context, s *Sample, run *Run) error {
 		}
 		t.tell(alive)
 	})
+	run.took = time.Since(began)
 	run.Fetched, run.Err = fetched(), t.files.ExplainMemory(q.Digest, run.Err)
 	if program, _ := t.Plan.Spec.Examiner(); program.IsZero() && (run != &s.Runs[0] || t.Plan.Spec.Reduce == nil) {
 		run.Contents = nil // only a reduction reads them, and there may be many

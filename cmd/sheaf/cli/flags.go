@@ -34,8 +34,8 @@ func (f Size) String() string { return quantity.SizeFlagText(uint64(f)) }
 
 // CheckMemory rounds the size up to whole pages, and rejects a size that no task may have.
 func (f *Size) CheckMemory() error {
-	if *f == 0 || uint64(*f) > task.MaxMemory {
-		return terminal.Usagef("--memory %s: expected 1 to %d MiB, or a size with its unit", f, task.MaxMemory>>20)
+	if *f == 0 || uint64(*f) > task.MaxNativeMemory {
+		return terminal.Usagef("--memory %s: expected 1 to %d MiB, or a size with its unit", f, task.MaxNativeMemory>>20)
 	}
 	*f = (*f + task.WasmPage - 1) / task.WasmPage * task.WasmPage
 	return nil

@@ -20,13 +20,14 @@ const (
 	MaxDiagnostic = 4 << 10 // bytes of standard error that are shown to people
 )
 
-// ThreadLimit returns how many threads a task with a meter may have in all its processes. Version 2 of images has room
+// ThreadLimit returns how many threads a task with a meter and some cores may have in all its processes. Version 2 of images has room
 // for a pool of 64 workers with several threads each.
-func ThreadLimit(meter uint16) int {
+func ThreadLimit(meter uint16, cores int) int {
+	more := 4 * (cores - 1) // several libraries may each have a thread for every core
 	if task.IsImage2(meter) {
-		return 512
+		return 512 + more
 	}
-	return MaxThreads
+	return MaxThreads + more
 }
 
 // EagerVariable is the environment variable that tells a child to keep its normal priority.
@@ -39,6 +40,7 @@ var (
 	ErrInput      = errors.New("input cannot be read")
 	ErrNoNative   = errors.New("this machine cannot run native programs")
 	ErrDied       = errors.New("the sandbox process died")
+	ErrCheckpoint = errors.New("checkpoint cannot be read")
 	ErrOutgrown   = errors.New("the sandbox process exceeded its resource limits")
 )
 

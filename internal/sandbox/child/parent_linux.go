@@ -21,6 +21,9 @@ func Prepare(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 }
 
+// Wake lets a paused supervisor continue without its program.
+func Wake(p *os.Process) { _ = p.Signal(syscall.SIGCONT) }
+
 // HasStrict says whether this system has a Strict mode.
 const HasStrict = false
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -58,3 +59,6 @@ func Size(dir string) (int64, error) {
 	}
 	return strconv.ParseInt(string(text), 10, 64)
 }
+
+// FixedDate returns the date of inputs and of the image's directories in version 2. WebAssembly programs see the same.
+func FixedDate() time.Time { return time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) }

@@ -58,7 +58,7 @@ static int close_device(void *device) { return fclose(device); }
 /* stdio does not go through read. */
 EXPORT FILE *fopen(const char *path, const char *mode)
 {
-	FILE *file = NEXT(fopen)(path, mode);
+	FILE *file = NEXT(fopen)(pinned_path(path), mode);
 	if (!file || mode[0] != 'r' || !is_random_device(fileno(file)))
 		return file;
 	FILE *seeded = fopencookie(file, mode, (cookie_io_functions_t){.read = read_device, .close = close_device});

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <sched.h>
+#include <stdarg.h>
 #include <sys/utsname.h>
 
 EXPORT int uname(struct utsname *name)
@@ -19,11 +20,50 @@ EXPORT int sched_getaffinity(pid_t pid, size_t size, cpu_set_t *set)
 	int earlier = errno;
 	if (KERNEL(sched_getaffinity, 0, size, set) < 0 && errno == EFAULT) /* OpenBLAS 0.3.5 passes an invalid pointer */
 		return -1;
+	cpu_set_t real = {0};
+	KERNEL(sched_getaffinity, 0, sizeof real, &real);
 	errno = earlier; /* other errors depend on the host's number of CPUs */
 	CPU_ZERO_S(size, set);
-	CPU_SET_S(0, size, set);
+	for (int core = 0; core == 0 || core < CPU_COUNT(&real); core++)
+		CPU_SET_S(core, size, set);
 	return 0;
 }
+
+/* The sandbox lists the CPU's features only for tasks that have a workspace, so the image brings a list for the others. */
+const char *pinned_path(const char *path)
+{
+	return path && strcmp(path, "/proc/cpuinfo") == 0 && !getenv("SHEAF_CORES") ? "/opt/sheaf/cpuinfo" : path;
+}
+
+static int open_pinned(int directory, const char *path, int flags, va_list more)
+{
+	mode_t mode = flags & O_CREAT || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(more, mode_t) : 0;
+	return KERNEL(openat, directory, pinned_path(path), flags, mode);
+}
+
+EXPORT int openat(int directory, const char *path, int flags, ...)
+{
+	va_list more;
+	va_start(more, flags);
+	int fd = open_pinned(directory, path, flags, more);
+	va_end(more);
+	return fd;
+}
+ALIAS(openat64, openat);
+ALIAS(__openat_2, openat);
+ALIAS(__openat64_2, openat);
+
+EXPORT int open(const char *path, int flags, ...)
+{
+	va_list more;
+	va_start(more, flags);
+	int fd = open_pinned(AT_FDCWD, path, flags, more);
+	va_end(more);
+	return fd;
+}
+ALIAS(open64, open);
+ALIAS(__open_2, open);
+ALIAS(__open64_2, open);
 
 /* The sandbox reports the task's memory limit in /proc/meminfo. */
 EXPORT long get_phys_pages(void)

@@ -78,6 +78,9 @@ int64_t nanoseconds(struct timespec);
 struct timespec to_timespec(int64_t);
 int64_t real_time(clockid_t);
 
+/* machine.c */
+const char *pinned_path(const char *path); /* the file to open in its place */
+
 /* python.c */
 bool has_python(void);
 bool is_python_state(const void *address);

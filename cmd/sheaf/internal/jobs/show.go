@@ -19,7 +19,8 @@ import (
 )
 
 type showCommand struct {
-	Job string `arg:"" help:"The job's ID or name."`
+	Job string  `arg:"" help:"The job's ID or name."`
+	Log *uint64 `help:"Show the unchecked log of this task instead. Only the job's publisher may read it." placeholder:"TASK"`
 	cli.ServerFlags
 }
 
@@ -28,7 +29,15 @@ func (c *showCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	return show(a, s, id)
+	if c.Log == nil {
+		return show(a, s, id)
+	}
+	log, err := s.TaskLog(a.Context, id, 0, *c.Log)
+	if err == nil {
+		a.Print(log)
+		a.Say("Unchecked log of task %d, from one volunteer.\n\nEnd of stdout:%s\n\nEnd of stderr:%s", *c.Log, quoted(log.Stdout), quoted(log.Stderr))
+	}
+	return err
 }
 
 // showReport is what sheaf job show prints with --json.

@@ -112,6 +112,9 @@ def _skip_event_loop(module: Any) -> None:
 
 def _cpu_count() -> int:
     """Scripts leave a core or two free, and would be left with no workers. Libraries get the true number."""
+    cores = len(os.sched_getaffinity(0))
+    if cores > 1:  # the job has chosen this number
+        return cores
     caller = sys._getframe()
     while caller.f_back and caller.f_code.co_name in ("_cpu_count", "cpu_count"):
         caller = caller.f_back

@@ -1,7 +1,7 @@
 """Makes pools of processes or threads repeatable by letting their first worker take every item.
 
-A task has one core, so this costs no time. Each further worker waits until the worker before it has exited, or seems
-stuck. Items that wait for each other therefore still finish.
+This applies to tasks with one core, where it costs no time. Each further worker waits until the worker before it has
+exited, or seems stuck. Items that wait for each other therefore still finish.
 """
 
 from __future__ import annotations
