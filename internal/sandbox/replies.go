@@ -86,7 +86,7 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 			var o Outcome
 			if o, err = decodeOutcome(payload, r.Limits); err == nil {
 				if r.saves.suspects(o.Exit) {
-					return Outcome{}, fmt.Errorf("%w: the program failed soon after resuming from it (%s)", ErrCheckpoint, o.Exit)
+					return Outcome{}, failedResuming(o.Exit)
 				}
 				o.Landlock = landlock
 				if o.Exit.Trap() {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -138,4 +139,17 @@ func (s *saves) receive(kind frameKind, payload []byte) error {
 // written, which a program usually notices as it starts. Reporting that as the result would get an honest host convicted.
 func (s *saves) suspects(exit task.Exit) bool {
 	return s != nil && s.resumed && !s.keeper.renewed && exit != 0 && exit != task.ExitWorkLimit
+}
+
+// exitDeclined is the exit code with which a resumed program says that its files were saved at a bad moment.
+const exitDeclined task.Exit = 62
+
+// ErrDeclined is an ErrCheckpoint that the program expected, and that is therefore no fault of the program.
+var ErrDeclined = fmt.Errorf("%w: the program cannot resume from that moment", ErrCheckpoint)
+
+func failedResuming(exit task.Exit) error {
+	if exit == exitDeclined {
+		return ErrDeclined
+	}
+	return fmt.Errorf("%w: the program failed soon after resuming from it (%s)", ErrCheckpoint, exit)
 }

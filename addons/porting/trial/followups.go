@@ -152,13 +152,15 @@ func (t *trial) restart(ctx context.Context, samples []*Sample, engines []sandbo
 		t.tell(Progress{All: len(on)})
 		for _, e := range on {
 			run, err := t.restartOnce(ctx, s, e, first)
-			for every := first / 4; err == nil && run.Err == nil && !run.Restarted && every > 0; every /= 4 {
-				run, err = t.restartOnce(ctx, s, e, every) // most of the time went into the start
+			for every := first / 4; err == nil && (run.Err == nil && !run.Restarted || errors.Is(run.Err, sandbox.ErrDeclined)) && every > 0; every /= 4 {
+				run, err = t.restartOnce(ctx, s, e, every) // most of the time went into the start or the end
 			}
 			if err != nil {
 				return fmt.Errorf("task %d, resuming from a checkpoint: %w", s.Index, err)
 			}
-			s.Runs = append(s.Runs, run)
+			if !errors.Is(run.Err, sandbox.ErrDeclined) {
+				s.Runs = append(s.Runs, run)
+			}
 			t.tell(Progress{Done: 1})
 		}
 	}
