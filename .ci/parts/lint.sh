@@ -45,11 +45,11 @@ javascript() {
   for config in addons/site/tab/tsconfig.*.json; do "$browser/tsc" --project "$config"; done
 }
 
-check short compiled '*.c' '*.cc' '*.h' '*.f90' '*.R' '*.clang-tidy' examples/environments addons/environments/pins
+check short compiled '*.c' '*.cc' '*.h' '*.f90' '*.R' '*.clang-tidy' examples/environments addons/environments/pins addons/boinc/boincimport/launcher
 compiled() {
   step "C, C++, Fortran and R"
   need g++ clang-tidy-14 clang-14 lld-14 wasi-libc libclang-rt-14-dev-wasm32 gfortran r-cran-lintr
-  mapfile -t c < <(files '*.c' ':!deploy/python/src/'{main,rewind,unfreeze}.c ':!deploy/python/science/src' ':!addons/environments/pins')
+  mapfile -t c < <(files '*.c' ':!deploy/python/src/'{main,rewind,unfreeze}.c ':!deploy/python/science/src' ':!addons/environments/pins' ':!addons/boinc')
   clang-tidy-14 --quiet "${c[@]}" -- --target=wasm32-wasi -mexception-handling -std=gnu11 -Iexamples/guest -Ilab/kernels/src 2>"$OUTPUT/clang-tidy.log" || {
     cat "$OUTPUT/clang-tidy.log"
     exit 1
@@ -65,4 +65,11 @@ compiled() {
   Rscript -e "found <- lintr::lint('$pins/startup/Rprofile'); print(found); quit(status = length(found) > 0)"
   "$pins/preload/build.sh" "$BUILT/libpins.so"
   cmp "$BUILT/libpins.so" "$pins/preload/libpins.so" || fail "libpins.so is out of date. Run $pins/preload/build.sh."
+
+  step "the launcher for BOINC applications, likewise"
+  need llvm-19
+  launcher=addons/boinc/boincimport/launcher
+  clang-tidy-14 --quiet "$launcher/launcher.c" -- -std=gnu11 -ffreestanding
+  "$launcher/build.sh" "$BUILT"
+  for file in {amd64,arm64}.bin; do cmp "$BUILT/$file" "$launcher/$file" || fail "$file is out of date. Run $launcher/build.sh."; done
 }

@@ -15,6 +15,19 @@ boinc_application() {
   tests ./addons/boinc/boincapp -run TestUnderBOINCsOwnClient -args -boinc
 }
 
+check short boinc_import "$LIBRARY $JOBS $(script_files boinc_library boinc_wrapper)" addons/boinc/import.go deploy/python/fetch.sh
+boinc_import() {
+  need g++ libboinc-app-dev xz-utils
+  step "applications with BOINC's library, and BOINC's wrapper, under the launcher"
+  # Debian ships no wrapper, and its static API library is empty, so the scripts build both.
+  # shellcheck source=deploy/python/fetch.sh
+  . deploy/python/fetch.sh
+  fetch_lists
+  mkdir "$BUILT/boinc"
+  (cd "$BUILT/boinc" && fetch_debian boinc && tar -xf boinc_*.orig.tar.xz --strip-components 1 --wildcards '*/api' '*/lib' '*/samples/wrapper')
+  tests ./cmd/sheaf -run "$(scripts boinc_library boinc_wrapper)" -args -boinc "$BUILT/boinc"
+}
+
 # The driver runs at the lowest priority and must answer in time, so nothing else may run beside it.
 check long limits --alone "$AGENT $(script_files gpu power steer)" go:cmd/sheaf-gpu addons/desktop
 limits() {

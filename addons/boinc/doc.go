@@ -12,5 +12,6 @@
 // # How it is tested
 //
 // The gateway's tests run simulated BOINC clients against in-process clusters, and fuzz its parsers. The scripts
-// boinc_sign and boinc_import in cmd/sheaf cover the commands. The CI part "operation" runs BOINC's own client.
+// boinc_sign and boinc_import in cmd/sheaf cover the commands. The CI part "operation" runs BOINC's own client, and
+// imports applications that use BOINC's own library and wrapper.
 package boinc

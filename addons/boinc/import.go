@@ -16,12 +16,13 @@ type ImportCommand struct {
 	Jobs           string `help:"File with one line per job, in the format of create_work --stdin. Default: one job." placeholder:"FILE"`
 	InputTemplate  string `help:"Default: templates/NAME_in." placeholder:"FILE"`
 	OutputTemplate string `help:"Default: templates/NAME_out." placeholder:"FILE"`
+	Cores          uint8  `help:"Cores for each task, if the application has threads. Default: the fewest that its plan class allows." placeholder:"N"`
 	Out            string `help:"New directory for the job file. Default: NAME-job." placeholder:"DIR"`
 }
 
 func (c *ImportCommand) Run(a *app) error {
 	m, err := boincimport.Read(a.Context, boincimport.Source{
-		Dir: c.Dir, App: c.App, Jobs: c.Jobs, InputTemplate: c.InputTemplate, OutputTemplate: c.OutputTemplate,
+		Dir: c.Dir, App: c.App, Jobs: c.Jobs, InputTemplate: c.InputTemplate, OutputTemplate: c.OutputTemplate, Cores: int(c.Cores),
 	})
 	if obstacles, ok := errors.AsType[boincimport.Obstacles](err); ok {
 		return cli.RefuseImport(a, "application", obstacles)
@@ -36,15 +37,11 @@ func (c *ImportCommand) Run(a *app) error {
 	if err := cli.ConfirmImport(a, path, m); err != nil {
 		return err
 	}
-	form := "as a native program"
-	if m.InImage {
-		form = "in a small image, which gives the program a directory like BOINC's slot"
-	}
 	a.Say("Wrote %s, with %s.", path, terminal.Plural(m.Tasks, "task"))
-	a.Say("It runs %s %s.", terminal.Printable(m.Program), form)
+	a.Say("It runs %s unchanged, in a small image.", terminal.Printable(m.Program))
 	a.Say("\nDifferences from BOINC:")
 	cli.SayPoints(a, append(m.Notes, "Only volunteers with Linux who allow your project's native programs get these tasks; BOINC clients never do. "+
 		"A WebAssembly build would reach all volunteers (docs/use/porting.md)."))
-	a.Say("\nTry it on this machine:\n\n    sheaf job run %s", terminal.ShellWord(path))
+	a.Say("\nTry it on this machine:\n\n    sheaf app check %s", terminal.ShellWord(path))
 	return nil
 }

@@ -45,6 +45,8 @@ import (
 // long is for CI: what takes more than ten seconds and follows from shorter tests, mostly.
 var long = flag.Bool("long", false, "also run the long stories of clusters: upgrades, backups under load, https")
 
+var boincSource = flag.String("boinc", "", "directory with BOINC's source, for scripts that build its library and its wrapper")
+
 func needsLong(t *testing.T) {
 	if !*long {
 		t.Skip("it takes long: run it with -args -long")
@@ -115,6 +117,7 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 			}
 			e.Setenv(sandbox.Urgent, "1")
 			e.Setenv("PYTHON_WASM", os.Getenv("SHEAF_PYTHON"))
+			e.Setenv("BOINC", *boincSource)
 			e.Setenv("GOGC", "400") // hundreds of commands run for a moment each: collecting garbage is a fifth of it
 			e.Setenv("XDG_DATA_HOME", filepath.Join(e.WorkDir, "home"))
 			e.Setenv("XDG_CACHE_HOME", filepath.Join(e.WorkDir, "cache"))
@@ -155,6 +158,8 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 				return gputest.LavapipeFile() != "", nil
 			case "slow":
 				return slow.Wanted(), nil
+			case "boinc":
+				return *boincSource != "", nil
 			case "long":
 				return *long, nil
 			default:

@@ -26,7 +26,9 @@ func wrapper(inside string) string {
 	return "<job_desc><task><application>worker</application>" + inside + "</task></job_desc>"
 }
 
-const usual = "<command_line>--in=boinc_resolve(in) -o out</command_line><append_cmdline_args/>"
+const usual = "<command_line>in out</command_line><append_cmdline_args/>"
+
+var program = string(greeter.Hello(task.MeterLinuxAMD64))
 
 func someProject() files {
 	return files{
@@ -34,8 +36,8 @@ func someProject() files {
 		version + "version.xml": `<version><file><physical_name>wrapper_26018</physical_name><main_program/></file>
 			<file><physical_name>worker_1.10</physical_name><logical_name>worker</logical_name></file>
 			<file><physical_name>job_1.10.xml</physical_name><logical_name>job.xml</logical_name></file></version>`,
-		version + "wrapper_26018":   "boinc_lockfile",
-		version + "worker_1.10":     string(greeter.Hello(task.MeterLinuxAMD64)),
+		version + "wrapper_26018":   program + "boinc_finish",
+		version + "worker_1.10":     program,
 		version + "worker_1.10.sig": "signature",
 		version + "job_1.10.xml":    wrapper(usual),
 		"templates/Fold_It_in": `<file_info><number>0</number></file_info><workunit><file_ref><file_number>0</file_number><open_name>in</open_name></file_ref>
@@ -82,94 +84,78 @@ func asWindowsSavesIt(text string) string {
 	return string(b)
 }
 
+// commandLine is an input template without files.
+func commandLine(inside string) string {
+	return "<workunit><command_line>" + inside + "</command_line></workunit>"
+}
+
 func TestWhatIsImported(t *testing.T) {
-	const job = version + "job_1.10.xml"
-	for _, c := range []struct {
-		name    string
+	const job, input, output, newer = version + "job_1.10.xml", "templates/Fold_It_in", "templates/Fold_It_out", "apps/Fold_It/2.0/x86_64-pc-linux-gnu"
+	const twoTasks = "<job_desc><task><application>worker</application></task><task><application>worker</application>%s</task></job_desc>"
+	for name, c := range map[string]struct {
 		changed files
 		want    []string
 	}{
-		{"files that the arguments name", nil, []string{
-			`app: "fold-it"`, `program: "../` + version + `worker_1.10"`, `args: ["--in=/in/in", "-o", "/out/out"]`,
-			"inputs:\n  - {path: \"in\", file: \"../in\"}\nsplit", "replicate: 3", "work: 600G", "output: 6MiB", "deadline: 2592000s", "validator",
+		"a wrapper": {nil, []string{
+			`app: "fold-it"`, `- "/launcher"`, `- "/project/wrapper_26018"`, `{path: "in", file: "../in"}`, "results:\n  - \"out\"\nprogress:",
+			"replicate: 3", "cores: 1", "work: 600G", "scratch: 954MiB", "output: 21MiB", "deadline: 2592000s", "starts again", "validator",
 		}},
-		{
-			"standard input and output",
-			files{job: wrapper("<stdin_filename>in</stdin_filename><stdout_filename>out</stdout_filename><daemon>0</daemon>")},
-			[]string{"program:", `stdin: "in"`, "each task's stdout"},
+		"a task with checkpoints":    {files{job: wrapper("<checkpoint_filename>state</checkpoint_filename>")}, []string{"checkpoint: files\n"}},
+		"two tasks":                  {files{job: fmt.Sprintf(twoTasks, "")}, []string{"checkpoint: files\n"}},
+		"output that would repeat":   {files{job: fmt.Sprintf(twoTasks, "<stdout_filename>out</stdout_filename>")}, []string{"starts again"}},
+		"a wrapper that is unlisted": {files{version + "version.xml": "", version + "job.xml": wrapper(usual), version + "worker": program}, []string{"/project/wrapper_26018"}},
+		"no library":                 {files{newer + "/plain": program}, []string{"command:\n  - \"/project/plain\"\n", "}\nsplit"}},
+		"built-in threads":           {files{newer + "__mt/app": program + "boinc_finish"}, []string{"<ncpus>2<", "\"--nthreads\"\n  - \"2\"", "cores: 2", "checkpoint: files\n"}},
+		"a plan class": {
+			files{newer + "__wide/app": program, "plan_class_spec.xml": "<plan_classes><plan_class><name>wide</name><min_ncpus>4</min_ncpus></plan_class></plan_classes>"},
+			[]string{"cores: 4", "/project/app\"\ninputs"},
 		},
-		{
-			"files that it opens by itself",
-			files{job: wrapper("<command_line>in</command_line>"), version + "table.dat": "1"},
-			[]string{"image: image.tar", `args: ["in"]`, `path: "table.dat"`, "Every file"},
-		},
-		{"many jobs", files{"jobs": "# comment\n--wu_name one --command_line '--seed 1 {x}' a.txt\r\n\n--command_line \"--seed 2 {x}\" b.txt"}, []string{
-			`args: ["{argument1}", "-o", "/out/out", "--seed", "{seed}", "{{x}}"]`, `file: "../download/2e/b.txt"`,
-			"\none,--in=/in/jobs/a.txt,1\nline-4,--in=/in/jobs/b.txt,2\n",
+		"many jobs": {files{"jobs": "# comment\n--wu_name one --command_line '--seed 1 {x}' a.txt\r\n\n--command_line --seed --command_line \"2 {x}\" b.txt"}, []string{
+			"\"--seed\"\n  - \"{seed}\"\n  - \"{{x}}\"", `{path: "in", column: input_file1}`, "\none,1,../download/1f/a.txt\nline-4,2,../download/2e/b.txt\n",
 		}},
-		{
-			"command lines that the wrapper drops",
-			files{job: wrapper("<command_line>in out</command_line><frob/>"), "jobs": "--command_line x a.txt"},
-			[]string{`args: ["/in/in", "/out/out"]`, "own command lines are ignored", "<frob>"},
+		"names that look like patterns": {
+			files{output: "<result><file_ref><open_name>stdout</open_name></file_ref><file_ref><open_name>d/a[1]</open_name><optional/></file_ref></result>"},
+			[]string{`"[s]tdout"`, `"d/a[[]1]"`, "mkdir:\n  - \"d\"", "is optional"},
 		},
-		{
-			"UTF-16",
-			files{job: asWindowsSavesIt("<?xml version=\"1.0\" encoding=\"UTF-16\"?>\n<!-- ü -->\n" + wrapper("<command_line>\nin out \"ü & ö\"\n</command_line>"))},
-			[]string{`"/out/out", "ü & ö"]`},
+		"an archive of outputs": {
+			files{job: wrapper(`</task><zip_output><zipfilename>out</zipfilename><filename>.*\.dat$</filename><filename>^r.+</filename></zip_output><task><application>worker</application>`)},
+			[]string{"results:\n  - \"*.dat\"\n  - \"r?*\"\n"},
 		},
-		{
-			"a mark, CRLF, and flags in a comment",
-			files{job: "\ufeff" + wrapper("\r\n<!-- <command_line>--old</command_line>\r\n-->\r\n<command_line><![CDATA[in out <!--a-->]]></command_line>\r\n")},
-			[]string{`args: ["/in/in", "/out/out", "<!--a-->"]`},
-		},
-		{
-			"elements that were left blank",
-			files{job: wrapper(usual + "<exec_dir>.</exec_dir><setenv></setenv><checkpoint_filename/><daemon> 0 </daemon>")},
-			[]string{"program:"},
-		},
-		{"a command line in two parts", files{"jobs": "--command_line a --command_line b a.txt"}, []string{`"/out/out", "a", "b"]`}},
-		{
-			"numbers that BOINC ignores",
-			files{"jobs": "b.txt", "templates/Fold_It_in": `<file_info><number>1</number><physical_name>a.txt</physical_name></file_info><file_info><number>0</number></file_info>
+		"numbers that BOINC ignores": {
+			files{"jobs": "b.txt", input: `<file_info><number>1</number><physical_name>a.txt</physical_name></file_info><file_info><number>0</number></file_info>
 				<workunit><file_ref><file_number>1</file_number><open_name>table</open_name></file_ref>
-				<file_ref><file_number>0</file_number><open_name>in</open_name></file_ref><rsc_memory_bound>1e8</rsc_memory_bound></workunit>`},
-			[]string{`"table", file: "../download/1f/a.txt"`, `"in", file: "../download/2e/b.txt"`, "raise limits.memory"},
+				<file_ref><file_number>0</file_number><open_name>in</open_name></file_ref><rsc_memory_bound>6442450944</rsc_memory_bound></workunit>`},
+			[]string{`"table", file: "../download/1f/a.txt"`, `"in", file: "../download/2e/b.txt"`, "memory: 6144MiB"},
 		},
-		{"Latin-1", files{job: wrapper("<command_line>in out \xfc</command_line>")}, []string{`"/out/out", "ü"]`}},
+		"UTF-16":                         {files{input: asWindowsSavesIt("<?xml version=\"1.0\" encoding=\"UTF-16\"?>\n<!-- ü -->\n" + commandLine("\n\"ü & ö\"\n"))}, []string{`- "ü & ö"`}},
+		"Latin-1":                        {files{input: commandLine("\xfc")}, []string{`- "ü"`}},
+		"a mark, and flags in a comment": {files{input: "\ufeff<!-- --old\r\n-->" + commandLine("<![CDATA[<!--a-->]]>")}, []string{`- "<!--a-->"`}},
 	} {
 		written, said, err := imported(t, c.changed)
 		if i := slices.IndexFunc(c.want, func(s string) bool { return !strings.Contains(written+said, s) }); err != nil || i >= 0 {
-			t.Errorf("%s: %v; want %q in\n%s\n%s", c.name, err, c.want[max(i, 0)], written, said)
+			t.Errorf("%s: %v; want %q in\n%s\n%s", name, err, c.want[max(i, 0)], written, said)
 		}
 	}
 }
 
 func TestWhatIsNot(t *testing.T) {
 	const job, worker = version + "job_1.10.xml", version + "worker_1.10"
-	many := files{}
-	for i := range task.MaxInputs + 1 {
-		many[fmt.Sprint("download/", i)] = "x"
-		many["jobs"] += fmt.Sprintln(i)
-	}
 	for _, c := range []struct {
 		want     string
 		changed  files
 		obstacle bool
 	}{
-		{"runs 2 programs", files{job: "<job_desc><task/><task/></job_desc>"}, true},
-		{"<setenv>", files{job: wrapper(usual + "<setenv>A=1</setenv>")}, true},
-		{"<daemon>", files{job: wrapper(usual + "<daemon/>")}, true},
-		{"$GPU_DEVICE_NUM", files{job: wrapper("<command_line>-d $GPU_DEVICE_NUM</command_line>")}, true},
+		{"needs BOINC's wrapper", files{version + "wrapper_26018": ""}, true},
+		{`runs "other"`, files{job: "<job_desc><task><application>other</application></task></job_desc>"}, true},
 		{"VirtualBox", files{version + "vbox_job.xml": "<vbox_job/>"}, true},
 		{"is a script", files{worker: "#!/bin/sh\n"}, true},
-		{"not a Linux ELF file", files{worker: "MZ"}, true},
-		{"the BOINC library", files{worker: someProject()[worker] + "boinc_lockfile"}, true},
+		{"not an executable for", files{worker: string(greeter.Hello(task.MeterLinuxARM64))}, true},
 		{"was not found in", files{"in": ""}, true},
-		{"its own file", files{job: wrapper("<stdin_filename>in</stdin_filename>"), "jobs": "a.txt\nb.txt"}, true},
 		{"different numbers of arguments", files{"jobs": "--command_line 'a b' a.txt\na.txt"}, true},
+		{"<open_name>", files{"jobs": "a.txt\nb.txt", "templates/Fold_It_in": "<workunit><file_ref/></workunit>"}, true},
 		{"more files", files{"jobs": "a.txt b.txt"}, true},
 		{"fewer files", files{"jobs": "--wu_name a"}, true},
-		{"more than 64", many, true},
+		{"worker_1.10 is missing", files{worker: ""}, false},
 		{"line 2: cannot import --remote_file", files{"jobs": "a.txt\n--remote_file u 1 2"}, false},
 		{"job_1.10.xml: XML syntax error on line 1", files{job: wrapper("<command_line>< in</command_line>")}, false},
 		{"--output-template", files{"templates/Fold_It_out": ""}, false},

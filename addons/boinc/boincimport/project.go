@@ -1,15 +1,18 @@
-// Package boincimport makes a job file of an application of a BOINC project: of its newest version for Linux, its
-// templates, the wrapper's job.xml, and the lines that create_work would read.
+// Package boincimport turns an application of a BOINC project into a job file and an image. It reads the newest version
+// for Linux, its templates, and the lines that create_work would read. The application runs unchanged, under a launcher
+// that plays BOINC's client inside the sandbox.
 //
-// It promises to name all that it does not carry over, and to make nothing where the job would compute something else.
-// It never runs a program, changes nothing of the project, and has no goroutine.
+// The package reports everything that it does not carry over. It never runs a program, changes nothing in the project, and
+// starts no goroutine.
 package boincimport
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,6 +31,7 @@ type Source struct {
 	InputTemplate  string
 	OutputTemplate string
 	Jobs           string // a file with lines for create_work --stdin; without it there is one job
+	Cores          int    // for each task; 0 means what the plan class needs
 }
 
 // project is what the files say.
@@ -35,13 +39,23 @@ type project struct {
 	Source
 	version  string            // the folder with the application's files
 	files    map[string]string // their paths, by the names under which a program opens them
-	main     string            // the name of the program that BOINC starts
-	unlisted bool              // nothing says which files of a loose folder are the application's
-	wrapper  *element          // job.xml; nil without one
+	copied   map[string]bool   // the names that have <copy_file/>
+	staged   map[string]string // the paths of the files under download, by name
+	class    planClass
+	main     string   // the name of the program that BOINC starts
+	unlisted bool     // nothing says which files of a loose folder are the application's
+	wrapper  *element // job.xml; nil without one
 	input    *element
 	workunit *element // the input template's <workunit>
 	output   *element
 	jobs     []job
+}
+
+// planClass says how a version uses a machine.
+type planClass struct {
+	name          string
+	cores         int  // the fewest that it runs on
+	passesThreads bool // the command line ends with --nthreads
 }
 
 // job is a workunit.
@@ -55,10 +69,15 @@ func read(ctx context.Context, from Source) (p *project, err error) {
 	if _, err := os.ReadDir(from.Dir); err != nil {
 		return nil, fmt.Errorf("%w; specify the directory of a BOINC project or of a single application", err)
 	}
-	p = &project{Source: from, files: map[string]string{}}
-	if err := p.findVersion(); err != nil {
+	p = &project{Source: from, files: map[string]string{}, copied: map[string]bool{}, staged: map[string]string{}}
+	staged, _ := fs.Glob(os.DirFS(p.Dir), "download/*/*") // the pattern is valid
+	for _, file := range staged {
+		p.staged[filepath.Base(file)] = filepath.Join(p.Dir, file)
+	}
+	if err := p.findVersion(ctx); err != nil {
 		return nil, err
 	}
+	p.Cores = max(1, cmp.Or(p.Cores, p.class.cores))
 	if err := p.readVersion(ctx); err != nil {
 		return nil, err
 	}
@@ -88,8 +107,9 @@ func folders(dir string) (names []string) {
 	return names
 }
 
-// findVersion looks for apps/APP/VERSION/PLATFORM. A plan class may follow the platform, and is the second choice.
-func (p *project) findVersion() error {
+// findVersion looks for apps/APP/VERSION/PLATFORM. A plan class may follow the platform, and is the second choice,
+// unless it has the threads that were asked for.
+func (p *project) findVersion(ctx context.Context) error {
 	apps := folders(filepath.Join(p.Dir, "apps"))
 	switch {
 	case len(apps) == 0:
@@ -101,6 +121,10 @@ func (p *project) findVersion() error {
 	case !slices.Contains(apps, p.App):
 		return fmt.Errorf("%s contains the applications %s; choose one with --app", p.Dir, strings.Join(apps, ", "))
 	}
+	specs, err := readXML(ctx, filepath.Join(p.Dir, "plan_class_spec.xml"), "plan_classes")
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	dir := filepath.Join(p.Dir, "apps", p.App)
 	versions := folders(dir)
 	slices.SortFunc(versions, func(a, b string) int { return cmp.Compare(versionNumber(b), versionNumber(a)) })
@@ -108,14 +132,31 @@ func (p *project) findVersion() error {
 		for _, arch := range []string{"amd64", "arm64"} {
 			linux := string(formats.PlatformOf(task.Platform{OS: "linux", Arch: arch}))
 			for _, platform := range folders(filepath.Join(dir, v)) { // sorted, so the plain one comes first
-				if name, _, _ := strings.Cut(platform, "__"); name == linux {
-					p.version = filepath.Join(dir, v, platform)
-					return nil
+				name, suffix, _ := strings.Cut(platform, "__")
+				if class := classOf(suffix, specs); name == linux && (p.version == "" || p.Cores > 1 && class.cores > 1 && p.class.cores <= 1) {
+					p.version, p.class = filepath.Join(dir, v, platform), class
 				}
+			}
+			if p.version != "" {
+				return nil
 			}
 		}
 	}
 	return Obstacles{fmt.Sprintf("%s has no version for 64-bit Linux. Build the program for Linux, or for WebAssembly (docs/use/porting.md).", dir)}
+}
+
+// classOf looks a plan class up in plan_class_spec.xml. Of the classes that are built into BOINC, only mt has threads.
+func classOf(name string, specs *element) planClass {
+	for _, spec := range specs.all("plan_class") {
+		if spec.text("name") == name {
+			cores := max(spec.number("avg_ncpus"), spec.number("min_ncpus"), min(spec.number("max_threads"), 2))
+			return planClass{name, int(min(math.Ceil(cores), task.MaxCores)), spec.has("nthreads_cmdline")}
+		}
+	}
+	if strings.Contains(name, "mt") {
+		return planClass{name, 2, true}
+	}
+	return planClass{name: name}
 }
 
 // versionNumber is BOINC's: 1.10 comes after 1.9.
@@ -144,7 +185,7 @@ func (p *project) readVersion(ctx context.Context) error {
 		for _, f := range list.all("file") {
 			physical := filepath.Base(f.text("physical_name"))
 			name := cmp.Or(f.text("logical_name"), physical)
-			listed[physical], p.files[name] = f, filepath.Join(p.version, physical)
+			listed[physical], p.files[name], p.copied[name] = f, filepath.Join(p.version, physical), f.has("copy_file")
 			if f.has("main_program") {
 				p.main = name
 			}
@@ -155,12 +196,17 @@ func (p *project) readVersion(ctx context.Context) error {
 		if listed[name] != nil || e.IsDir() || name == "version.xml" || name[0] == '.' || strings.HasSuffix(name, ".sig") {
 			continue
 		}
-		if p.version != p.Dir || slices.Contains([]string{"job.xml", "vbox_job.xml"}, name) {
+		isWrapper := strings.Contains(name, "wrapper") && archOf(filepath.Join(p.version, name)) != ""
+		if isWrapper {
+			p.main = cmp.Or(p.main, name)
+		}
+		if p.version != p.Dir || isWrapper || name == "job.xml" || name == "vbox_job.xml" {
 			p.files[name] = filepath.Join(p.version, name)
 		}
 	}
+	delete(p.files, "graphics_app")
 	p.unlisted = p.version == p.Dir && len(listed) == 0
-	if p.main == "" && len(p.files) == 1 {
+	if p.main == "" && len(p.files) == 1 && p.files["job.xml"] == "" {
 		for p.main = range p.files {
 		}
 	}
@@ -247,15 +293,16 @@ func parseJobs(text string) (jobs []job, err error) {
 }
 
 // locate finds an input by its physical name: in the project's folder, beside the jobs, or staged under download.
-func (p *project) locate(name string) (path string) {
-	dirs := []string{p.Dir, filepath.Dir(cmp.Or(p.Jobs, filepath.Join(p.Dir, "jobs"))), filepath.Join(p.Dir, "download")}
-	for _, staged := range folders(dirs[2]) {
-		dirs = append(dirs, filepath.Join(dirs[2], staged))
-	}
-	for _, dir := range dirs {
-		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Mode().IsRegular() {
+func (p *project) locate(name string) string {
+	for _, dir := range []string{p.Dir, filepath.Dir(cmp.Or(p.Jobs, filepath.Join(p.Dir, "jobs"))), filepath.Join(p.Dir, "download")} {
+		if isFile(filepath.Join(dir, name)) {
 			return filepath.Join(dir, name)
 		}
 	}
-	return ""
+	return p.staged[name]
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
 }

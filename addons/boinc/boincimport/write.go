@@ -1,7 +1,6 @@
 package boincimport
 
 import (
-	"archive/tar"
 	"bytes"
 	"cmp"
 	"encoding/csv"
@@ -9,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -21,62 +19,106 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// What Write may make beside the job file.
+// What Write makes beside the job file.
 const (
 	tableName = "jobs.csv"
-	imageName = "image.tar"
-	inImage   = "bin/program"
+	imageName = "image"
 )
 
-// Write makes the job file in a folder, which must be new or empty, and returns its path. The program and the inputs
-// stay where they are.
-func (m *Import) Write(dir string) (path string, err error) {
+// Write makes the job file in a folder, which must be new or empty, and returns its path. The inputs stay where they are.
+func (m *Import) Write(dir string) (string, error) {
 	if entries, _ := fsutil.Contents(dir); len(entries) > 0 {
 		return "", fmt.Errorf("%s is not empty; choose a new directory with --out", dir)
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := m.writeImage(filepath.Join(dir, imageName)); err != nil {
 		return "", err
 	}
-	args, table := m.parameters()
-	if table != nil {
-		err = fsutil.WriteFileAtomic(filepath.Join(dir, tableName), table, 0o644)
+	t := table{{"workunit"}}
+	for _, j := range m.jobs {
+		t = append(t, []string{j.name})
 	}
-	if m.InImage {
-		err = errors.Join(err, m.writeImage(filepath.Join(dir, imageName)))
-	}
-	if err != nil {
-		return "", err
-	}
-	path = filepath.Join(dir, publisher.JobFileName)
-	return path, fsutil.WriteFileAtomic(path, m.jobFile(dir, args, table != nil), 0o644)
+	job := fmt.Appendf(nil, "# Imported from BOINC.\nname: %q\napp: %q\nimage: %s\nimage_version: 3\n", m.App, m.Handle(), imageName)
+	job = m.appendChecks(m.appendFiles(m.appendCommand(job, t), t, dir))
+	var rows bytes.Buffer
+	_ = csv.NewWriter(&rows).WriteAll(t) // memory takes everything
+	file := filepath.Join(dir, publisher.JobFileName)
+	return file, errors.Join(fsutil.WriteFileAtomic(filepath.Join(dir, tableName), rows.Bytes(), 0o644), fsutil.WriteFileAtomic(file, job, 0o644))
 }
 
-// parameters has a placeholder for each argument in which jobs differ, and the table of their values; nil for one job.
-func (m *Import) parameters() (args []string, table []byte) {
-	rows := [][]string{{"workunit"}}
-	for _, j := range m.project.jobs {
-		rows = append(rows, []string{j.name})
+// table has the names of the parameters, and then a row for each job.
+type table [][]string
+
+// addColumn adds a column and reports true, unless all jobs have the same value.
+func (t table) addColumn(name string, value func(job int) string) bool {
+	column := []string{name}
+	for job := range len(t) - 1 {
+		column = append(column, value(job))
 	}
+	if slices.Min(column[1:]) == slices.Max(column[1:]) {
+		return false
+	}
+	for i := range t {
+		t[i] = append(t[i], column[i])
+	}
+	return true
+}
+
+var braces = strings.NewReplacer("{", "{{", "}", "}}")
+
+// appendCommand uses a placeholder for each argument in which jobs differ.
+func (m *Import) appendCommand(b []byte, t table) []byte {
+	command := []string{braces.Replace("/project/" + filepath.Base(m.Program))}
+	if m.linked {
+		// The application's checkpoints go to memory, so they can be more frequent than under BOINC.
+		initData := fmt.Sprintf("<checkpoint_period>10</checkpoint_period> <ncpus>%[1]d</ncpus> <host_info><p_ncpus>%[1]d</p_ncpus></host_info> "+
+			"<app_name>%s</app_name> <wu_name>{workunit}</wu_name> <project_dir>/project</project_dir>", m.Cores, braces.Replace(m.App))
+		command = append([]string{"/launcher", initData}, command...)
+	}
+	var args []string
 	for k, word := range m.lines[0] {
-		if !slices.ContainsFunc(m.lines, func(line []string) bool { return line[k] != word }) {
-			args = append(args, strings.NewReplacer("{", "{{", "}", "}}").Replace(word))
-			continue
+		name := "argument" + strconv.Itoa(k+1)
+		if flag := flagName.FindStringSubmatch(m.lines[0][max(k-1, 0)]); k > 0 && flag != nil && flag[1] != "index" && !slices.Contains(t[0], flag[1]) {
+			name = flag[1]
 		}
-		column := "argument" + strconv.Itoa(k+1)
-		if flag := flagName.FindStringSubmatch(m.lines[0][max(k-1, 0)]); k > 0 && flag != nil && flag[1] != "index" && !slices.Contains(rows[0], flag[1]) {
-			column = flag[1]
-		}
-		args, rows[0] = append(args, "{"+column+"}"), append(rows[0], column)
-		for i, line := range m.lines {
-			rows[i+1] = append(rows[i+1], line[k])
+		args = append(args, braces.Replace(word))
+		if t.addColumn(name, func(job int) string { return m.lines[job][k] }) {
+			args[k] = "{" + name + "}"
 		}
 	}
-	if len(m.lines) == 1 {
-		return args, nil
+	return appendList(appendList(b, "command", command), "args", args)
+}
+
+func appendList(b []byte, key string, list []string) []byte {
+	if len(list) > 0 {
+		b = fmt.Appendf(b, "%s:\n", key)
 	}
-	var b bytes.Buffer
-	_ = csv.NewWriter(&b).WriteAll(rows) // memory takes everything
-	return args, b.Bytes()
+	for _, item := range list {
+		b = fmt.Appendf(b, "  - %q\n", item)
+	}
+	return b
+}
+
+// appendFiles adds what tasks read and write, with paths relative to dir. Inputs that differ between jobs get a column.
+func (m *Import) appendFiles(b []byte, t table, dir string) []byte {
+	if len(m.inputs) > 0 {
+		b = append(b, "inputs:\n"...)
+	}
+	for i, name := range slices.Sorted(maps.Keys(m.inputs)) {
+		file := func(job int) string { return fsutil.Relative(dir, m.inputs[name][job]) }
+		if column := "input_file" + strconv.Itoa(i+1); t.addColumn(column, file) {
+			b = fmt.Appendf(b, "  - {path: %q, column: %s}\n", name, column)
+		} else {
+			b = fmt.Appendf(b, "  - {path: %q, file: %q}\n", name, file(0))
+		}
+	}
+	b = appendList(appendList(b, "mkdir", m.dirs), "results", m.results)
+	if m.resumes {
+		b = append(b, "checkpoint: files\n"...)
+	}
+	if m.linked {
+		b = append(b, "progress: boinc_fraction_done\n"...)
+	}
+	return fmt.Appendf(b, "split: {table: %s}\n", tableName)
 }
 
 var (
@@ -90,78 +132,30 @@ func (m *Import) Handle() string {
 	return cmp.Or(strings.Trim(name[:min(len(name), task.MaxHandleBytes)], "-"), "imported")
 }
 
-// jobFile returns the text of the job file, with paths relative to dir. table says whether the jobs come from a table.
-func (m *Import) jobFile(dir string, args []string, table bool) []byte {
-	var b []byte
-	write := func(format string, args ...any) { b = fmt.Appendf(b, format, args...) }
-	write("# Imported from BOINC.\nname: %q\napp: %q\n", m.App, m.Handle())
-	if m.InImage {
-		write("image: %s\ncommand: [/%s]\n", imageName, inImage)
-	} else {
-		write("program: %q\n", fsutil.Relative(dir, m.Program))
-	}
-	for i, a := range args {
-		args[i] = strconv.Quote(a)
-	}
-	if len(args) > 0 {
-		write("args: [%s]\n", strings.Join(args, ", "))
-	}
-	if len(m.inputs) > 0 {
-		write("inputs:\n")
-	}
-	for _, name := range slices.Sorted(maps.Keys(m.inputs)) {
-		write("  - {path: %q, file: %q}\n", name, fsutil.Relative(dir, m.inputs[name]))
-	}
-	if m.stdin != "" {
-		write("stdin: %q\n", m.stdin)
-	}
-	if table {
-		write("split: {table: %s}\n", tableName)
-	} else {
-		write("split: {range: {to: 1, step: 1}} # one task\n")
-	}
-	unit := m.project.workunit
-	quorum := min(math.Ceil(cmp.Or(unit.number("min_quorum"), 2)), task.MaxReplicate)
-	write("check:\n  replicate: %.0f # min_quorum, or else 2\n", quorum)
-	if most := unit.number("max_total_results"); most > 0 {
-		write("  max_attempts: %.0f # max_total_results\n", min(max(most, quorum), task.MaxAttempts))
-	}
-	return m.appendLimits(b)
-}
-
-// appendLimits takes the defaults of create_work where the templates say nothing.
-func (m *Import) appendLimits(b []byte) []byte {
+// appendChecks adds the checks and the limits. It takes the defaults of create_work where the templates say nothing.
+func (m *Import) appendChecks(b []byte) []byte {
 	const mebibyte, day = 1 << 20, 24 * 3600
-	unit := m.project.workunit
-	longest := float64(task.MaxDeadline) / 1000
-	deadline := math.Ceil(min(cmp.Or(unit.number("delay_bound"), 7*day), longest))
-	cpu := math.Ceil(min(cmp.Or(unit.number("rsc_fpops_bound")/1e9, day), deadline))
-	wall := math.Ceil(min(cmp.Or(m.step.number("time_limit"), deadline), deadline))
-	memory := min(cmp.Or(unit.number("rsc_memory_bound"), 5e8), float64(task.MaxMemory))
-	output := float64(mebibyte)
-	for _, f := range m.project.output.all("file_info") {
+	unit := m.workunit
+	quorum := min(math.Ceil(cmp.Or(unit.number("min_quorum"), 2)), task.MaxReplicate)
+	b = fmt.Appendf(b, "check:\n  replicate: %.0f # min_quorum, or else 2\n", quorum)
+	if most := unit.number("max_total_results"); most > 0 {
+		b = fmt.Appendf(b, "  max_attempts: %.0f # max_total_results\n", min(max(most, quorum), task.MaxAttempts))
+	}
+	deadline := math.Ceil(min(cmp.Or(unit.number("delay_bound"), 7*day), float64(task.MaxDeadline)/1000))
+	cpu := math.Ceil(min(cmp.Or(unit.number("rsc_fpops_bound")/1e9, day), deadline*float64(m.Cores)))
+	output := float64(16 * mebibyte)
+	for _, f := range m.output.all("file_info") {
 		output += f.number("max_nbytes")
 	}
+	size := func(bytes float64, limit uint64) float64 { return math.Ceil(min(bytes, float64(limit)) / mebibyte) }
 	return fmt.Appendf(b, `limits:
+  cores: %d
   work: %.0fG # nanoseconds of CPU time: rsc_fpops_bound at 1 GFLOPS
   memory: %.0fMiB # rsc_memory_bound
-  output: %.0fMiB # all max_nbytes, and 1 MiB for what it prints
-  wall: %.0fs # time_limit, or else the deadline
-  deadline: %.0fs # delay_bound
-`, cpu, math.Ceil(memory/mebibyte), math.Ceil(min(output, float64(task.MaxOutput))/mebibyte), wall, deadline)
-}
-
-// writeImage makes a root folder that holds the program alone.
-func (m *Import) writeImage(path string) error {
-	var b bytes.Buffer
-	w := tar.NewWriter(&b)
-	err := errors.Join(
-		w.WriteHeader(&tar.Header{Name: "bin/", Typeflag: tar.TypeDir, Mode: 0o755}),
-		w.WriteHeader(&tar.Header{Name: inImage, Mode: 0o755, Size: int64(len(m.executable))}),
-	)
-	_, written := w.Write(m.executable)
-	if err := errors.Join(err, written, w.Close()); err != nil {
-		return err
-	}
-	return fsutil.WriteFileAtomic(path, b.Bytes(), 0o644)
+  scratch: %.0fMiB # rsc_disk_bound, which volunteers provide from memory
+  output: %.0fMiB # all max_nbytes, and 16 MiB for what it prints
+  wall: %.0[6]fs
+  deadline: %.0[6]fs # delay_bound
+`, m.Cores, cpu, size(cmp.Or(unit.number("rsc_memory_bound"), 5e8), task.MaxNativeMemory),
+		size(cmp.Or(unit.number("rsc_disk_bound"), 1e9), task.MaxNativeMemory), size(output, task.MaxOutput), deadline)
 }
