@@ -134,7 +134,10 @@ type ProofFile struct {
 
 // Load reads the job file at path, or job.yaml or job.yml in the folder at path. Its error about what the file says is
 // a *JobFileError with all mistakes found; what is in the files that it names is looked at by Plan.
-func Load(path string) (*JobFile, error) {
+func Load(path string) (*JobFile, error) { return loadWith(path, SplitFile{}) }
+
+// loadWith is Load for a file that must have no split of its own, if one is given.
+func loadWith(path string, split SplitFile) (*JobFile, error) {
 	path = fsutil.Find(path)
 	if fsutil.IsDir(path) {
 		short := filepath.Join(path, shortJobFileName)
@@ -142,7 +145,7 @@ func Load(path string) (*JobFile, error) {
 			path = short
 		}
 	}
-	f := &JobFile{Path: path}
+	f := &JobFile{Path: path, Split: split}
 	if err := f.load(); err != nil {
 		return nil, err
 	}

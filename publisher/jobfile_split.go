@@ -19,6 +19,12 @@ import (
 const exampleSplit = "range: {from: 0, to: 1000000, step: 10000}"
 
 func (r *yamlReader) split(n *yaml.Node, f *JobFile) SplitFile {
+	if f.Split.Table != nil { // see LoadForRows
+		if n != nil {
+			r.Fail(n, "split: a stream's tasks come from its function; remove this key")
+		}
+		return f.Split
+	}
 	if n == nil && f.Step != nil {
 		return SplitFile{Kind: task.SplitRange, Range: task.Range{To: 1, Step: 1}}
 	}

@@ -64,8 +64,16 @@ func (r Round) Grown(tasks, first uint64) uint64 {
 	return min(tasks, min(tasks, first)*(uint64(r)+2)/2)
 }
 
+// The default sample has this share of a job's tasks, but no fewer than LeastSample.
+const (
+	SamplePercent = 3
+	LeastSample   = 20
+)
+
 // DefaultSample returns the size of the first sample if the publisher has asked for nothing else.
-func DefaultSample(tasks uint64) uint64 { return min(tasks, max(20, min(3300, tasks*3/100))) }
+func DefaultSample(tasks uint64) uint64 {
+	return min(tasks, max(LeastSample, min(3300, tasks*SamplePercent/100)))
+}
 
 // Draw yields each number below tasks once, in random order. below(n) must return a uniform random number below n.
 //

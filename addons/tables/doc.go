@@ -1,7 +1,8 @@
 // Package tables has the commands for parameter sweeps. sheaf job table shows parameters and results as a table, a CSV
 // file or a plot, sheaf job extend adds points to a sweep, and sheaf job retry runs its failed and cancelled tasks
 // again. sheaf job run and sheaf job submit print their tables with the same Flags and Printer, and a Gatherer merges
-// the files of all tasks for --gather. The subpackage plot draws the plots.
+// the files of all tasks for --gather. The subpackage plot draws the plots. The hidden sheaf job stream runs the jobs of
+// the Python package's streams.
 //
 // # What it needs from the core
 //
@@ -13,5 +14,6 @@
 //
 // The tests here read tables from an in-memory cluster (lab/sweeptest) while jobs are cancelled, continued and
 // corrected, and while the leader fails. The scripts sweep, sweep_cancelled, sweep_warnings, environment_sweep and
-// array in cmd/sheaf/testdata/script run the commands themselves.
+// array in cmd/sheaf/testdata/script run the commands themselves, and publisher/python/tests/test_stream.py
+// runs and kills streams.
 package tables

@@ -2,6 +2,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	cryptorand "crypto/rand"
@@ -364,7 +365,8 @@ type Session struct {
 	remote *Remote
 	key    ed25519.PrivateKey
 
-	turn   chan struct{} // one request at a time, or numbers could overtake each other
+	turn   chan struct{}  // one request at a time, or numbers could overtake each other
+	fixed  task.SessionID // see NamedSession
 	id     task.SessionID
 	opened task.Millis
 	number uint64
@@ -373,6 +375,14 @@ type Session struct {
 // NewSession makes a session of a key. It is opened by its first call.
 func (r *Remote) NewSession(key ed25519.PrivateKey) *Session {
 	return &Session{remote: r, key: key, turn: make(chan struct{}, 1)}
+}
+
+// NamedSession makes a session for a single request, whose ID follows from a name. While the cluster remembers the
+// session, it refuses any other request under that name with protocol.CodeReusedNumber, whichever process sends it.
+func (r *Remote) NamedSession(key ed25519.PrivateKey, name string) *Session {
+	s, sum := r.NewSession(key), task.Sum([]byte(name))
+	s.fixed = task.SessionID(binary.BigEndian.Uint64(sum[:]))
+	return s
 }
 
 // DrawSession draws the id of a new session.
@@ -412,7 +422,7 @@ func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload an
 		if err != nil {
 			return nil, err
 		}
-		s.id, s.opened = DrawSession(), view.Time
+		s.id, s.opened = cmp.Or(s.fixed, DrawSession()), view.Time
 	}
 	s.number++
 	e := &protocol.Envelope{

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
@@ -32,7 +33,15 @@ type Account struct {
 	// Submitted, if it is set, is told of each job or chain that the cluster has accepted.
 	Submitted func(id task.JobID, spec []byte, strict bool, blobs []publisher.Blob)
 
+	// Watched counts the jobs that the account is waiting for; see Pause.
+	Watched atomic.Int32
+
 	session *remote.Session
+}
+
+// Pause stretches the time between two questions about one job if many jobs are watched, to bound the load on the cluster.
+func (a *Account) Pause(least time.Duration) time.Duration {
+	return least * time.Duration(1+a.Watched.Load()/32)
 }
 
 // sayFunc receives remarks for the user.
@@ -111,20 +120,38 @@ func againIfMissing(submit func() (task.JobID, error)) (task.JobID, error) {
 }
 
 func (a *Account) submitJob(ctx context.Context, plan *publisher.Plan, within task.Millis, say sayFunc) (task.JobID, error) {
+	if err := a.Provide(ctx, plan, say); err != nil {
+		return task.JobID{}, err
+	}
+	return a.request(ctx, a.session, plan, within)
+}
+
+// SubmitOnce uploads a plan's blobs and submits it, after Provide has been called with the same programs. If a job of
+// this name was submitted in the same way within state.SessionKept, the error has protocol.CodeReusedNumber.
+func (a *Account) SubmitOnce(ctx context.Context, plan *publisher.Plan, say sayFunc) (task.JobID, error) {
+	if err := a.uploadAll(ctx, plan.Blobs, say); err != nil {
+		return task.JobID{}, err
+	}
+	return a.request(ctx, a.Remote.NamedSession(a.Key, plan.Spec.Name), plan, 0)
+}
+
+// Provide does all that Submit does before it submits the job.
+func (a *Account) Provide(ctx context.Context, plan *publisher.Plan, say sayFunc) error {
 	plan.Project = cmp.Or(plan.Project, a.Name())
 	if err := plan.Consent(nil); err != nil {
-		return task.JobID{}, err
+		return err
 	}
 	if plan.Spec.Stdin != "" || plan.Spec.Image != nil || plan.Keep != 0 {
 		if err := a.requireMeter(ctx, wasm.FolderMeter, "the stdin, image and keep settings yet"); err != nil {
-			return task.JobID{}, err
+			return err
 		}
 	}
-	if err := a.provide(ctx, plan.Project, &plan.Blobs, plan.Versions, plan.NeedsSetup(), say, &plan.Spec); err != nil {
-		return task.JobID{}, err
-	}
+	return a.provide(ctx, plan.Project, &plan.Blobs, plan.Versions, plan.NeedsSetup(), say, &plan.Spec)
+}
+
+func (a *Account) request(ctx context.Context, session *remote.Session, plan *publisher.Plan, within task.Millis) (task.JobID, error) {
 	request := protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within, Keep: plan.Keep, Refereeing: a.refereeing(plan.Strict)}
-	return a.submit(ctx, protocol.PurposeSubmit, request, request.Spec, plan.Strict, plan.Blobs)
+	return a.submit(ctx, session, protocol.PurposeSubmit, request, request.Spec, plan.Strict, plan.Blobs)
 }
 
 // SubmitChain is Submit for a chain. If the chain is an ordinary job, it is submitted as a job; only then does within apply.
@@ -147,7 +174,7 @@ func (a *Account) submitSteps(ctx context.Context, plan *publisher.ChainPlan, sa
 		return task.JobID{}, err
 	}
 	request := protocol.SubmitChain{Project: plan.Project, Chain: protocol.EncodeChain(&plan.Chain), Keep: plan.Keep, Refereeing: a.refereeing(plan.Strict)}
-	id, err := a.submit(ctx, protocol.PurposeSubmitChain, request, request.Chain, plan.Strict, plan.Blobs)
+	id, err := a.submit(ctx, a.session, protocol.PurposeSubmitChain, request, request.Chain, plan.Strict, plan.Blobs)
 	if protocol.HasCode(err, protocol.CodeMalformed) {
 		err = fmt.Errorf("the cluster does not support rounds and chains yet (%w); ask its operator to upgrade it, or use sheaf job run", err)
 	}
@@ -177,13 +204,8 @@ func (a *Account) provide(ctx context.Context, project string, blobs *[]publishe
 		}
 		return err
 	}
-	for _, b := range *blobs {
-		if b.Result {
-			continue
-		}
-		if err := a.upload(ctx, b, say); err != nil {
-			return fmt.Errorf("uploading %s: %w", b.What, err)
-		}
+	if err := a.uploadAll(ctx, *blobs, say); err != nil {
+		return err
 	}
 	for _, v := range versions {
 		meter, err := a.MeterFor(ctx, project, v, say)
@@ -209,8 +231,8 @@ func (a *Account) refereeing(strict bool) protocol.Refereeing {
 	return protocol.Refereeing{Attends: a.Attends && known, Strict: strict && known}
 }
 
-func (a *Account) submit(ctx context.Context, purpose protocol.Purpose, payload any, spec []byte, strict bool, blobs []publisher.Blob) (task.JobID, error) {
-	done, err := a.Call(ctx, purpose, payload)
+func (a *Account) submit(ctx context.Context, session *remote.Session, purpose protocol.Purpose, payload any, spec []byte, strict bool, blobs []publisher.Blob) (task.JobID, error) {
+	done, err := session.Call(ctx, purpose, payload)
 	if err != nil {
 		return task.JobID{}, err
 	}
@@ -218,6 +240,18 @@ func (a *Account) submit(ctx context.Context, purpose protocol.Purpose, payload 
 		a.Submitted(done.Job, spec, strict, blobs)
 	}
 	return done.Job, nil
+}
+
+func (a *Account) uploadAll(ctx context.Context, blobs []publisher.Blob, say sayFunc) error {
+	for _, b := range blobs {
+		if b.Result {
+			continue
+		}
+		if err := a.upload(ctx, b, say); err != nil {
+			return fmt.Errorf("uploading %s: %w", b.What, err)
+		}
+	}
+	return nil
 }
 
 // large is from how many bytes on an upload takes long enough to ask first whether it is needed.

@@ -30,6 +30,16 @@ func (c *Client) newReferee() *referee.Referee {
 // before its results become final.
 func (c *Client) WillWait() { c.account.Attends = c.referee() != nil && c.referee().Ready() }
 
+// WillStream is WillWait for a caller that submits many small jobs, which are sampled as a whole; see
+// referee.Config.Stream. They all read the shared blobs.
+func (c *Client) WillStream(shared []publisher.Blob) {
+	c.WillWait()
+	if r := c.referee(); r != nil {
+		r.Stream = true
+		r.Offer(shared)
+	}
+}
+
 func (c *Client) submitted(id task.JobID, spec []byte, strict bool, blobs []publisher.Blob) {
 	if r := c.referee(); r != nil {
 		r.Submitted(id, spec, strict)

@@ -22,7 +22,9 @@ func (c *Client) Watch(ctx context.Context, id task.JobID, progress func(publish
 	defer markInterrupted(ctx, &err)
 	attendance := c.attendance()
 	defer attendance.end()
-	err = poll(ctx, func() (bool, error) {
+	c.account.Watched.Add(1)
+	defer c.account.Watched.Add(-1)
+	err = c.poll(ctx, func() (bool, error) {
 		j, err := c.Job(ctx, id)
 		if err != nil {
 			return false, err
@@ -54,13 +56,13 @@ func (c *Client) Watch(ctx context.Context, id task.JobID, progress func(publish
 }
 
 // poll calls check at once, and then after every pollEvery for as long as check asks for more.
-func poll(ctx context.Context, check func() (more bool, err error)) error {
+func (c *Client) poll(ctx context.Context, check func() (more bool, err error)) error {
 	for {
 		more, err := check()
 		if err != nil || !more {
 			return err
 		}
-		if !pace.Sleep(ctx, pollEvery) {
+		if !pace.Sleep(ctx, c.account.Pause(pollEvery)) {
 			return ctx.Err()
 		}
 	}

@@ -1,7 +1,9 @@
 package local
 
 import (
+	"cmp"
 	"context"
+	"os"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -55,4 +57,16 @@ func Open(plan *publisher.ChainPlan, o Options) (Work, error) {
 		return openJob(job, o.id)
 	}
 	return openChain(plan, o)
+}
+
+// RunInto runs an ordinary job, one task at a time, and saves its results in dir.
+func RunInto(ctx context.Context, plan *publisher.Plan, dir string, runner sandbox.Runner) error {
+	j, err := openJob(plan, task.JobID{})
+	if err != nil {
+		return err
+	}
+	if err = j.Run(ctx, runner, 1, Watcher{}); err == nil {
+		err = cmp.Or(os.RemoveAll(dir), j.Save(ctx, dir)) // an interrupted save may be of an older job file
+	}
+	return cmp.Or(err, j.Close(err != nil))
 }

@@ -21,6 +21,9 @@ func (r *Referee) Check(ctx context.Context, views ...protocol.JobView) (report 
 	defer prune()
 	b := &budget{}
 	for k, v := range views {
+		if r.Stream && !v.HasWrongResults() && r.skips(loadRecord(v.Job)) {
+			continue
+		}
 		jobs, err := r.jobsOf(ctx, v)
 		if err != nil {
 			return nil, err

@@ -29,6 +29,8 @@ type record struct {
 	Sample uint64                 `json:"sample,omitempty"` // the size that was chosen at submission
 	Seed   task.Digest            `json:"seed,omitzero"`    // the secret from which every draw follows
 	Levels map[uint8]*levelRecord `json:"levels,omitempty"`
+
+	Undrawn bool `json:"undrawn,omitempty"` // see Config.Stream
 }
 
 // levelRecord is the state of one level's latest sample.

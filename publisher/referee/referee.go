@@ -13,8 +13,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -33,6 +35,10 @@ type Config struct {
 	Cores    int                              // tasks at a time; the default is half the CPUs
 	Say      func(format string, args ...any) // receives remarks for the user
 	Progress func(done, all uint64)           // is called while the user waits for a sample, by one goroutine at a time
+
+	// Stream spreads the default sample over all submitted jobs, which are too small for one of their own: it would have
+	// all their tasks. A secret draw decides which jobs get one. The others are attended in the same way until they end.
+	Stream bool
 }
 
 // asked reports whether the user has chosen the size of the sample.
@@ -45,6 +51,8 @@ type Referee struct {
 	files   store
 	runner  func() (sandbox.Runner, error)
 	cores   chan struct{} // holds a token for each running task
+
+	streamed atomic.Uint64 // tasks that were submitted with Stream
 
 	warned sync.Once
 	mu     sync.Mutex // guards calls of Progress
@@ -78,8 +86,21 @@ func (r *Referee) Offer(blobs []publisher.Blob) {
 // Submitted remembers what this machine has submitted, so that a cluster cannot later present another specification.
 func (r *Referee) Submitted(id task.JobID, spec []byte, strict bool) {
 	// Without the record, the specification is still checked against the ID.
-	_ = (&record{Spec: task.Sum(spec), Strict: strict, Sample: r.Sample}).save(id)
+	_ = (&record{Spec: task.Sum(spec), Strict: strict, Sample: r.Sample, Undrawn: r.Stream && !strict && !r.drawsJob(spec)}).save(id)
 }
+
+// drawsJob decides whether a job of a stream gets a sample. The first jobs do, and then each task has a chance of 3 %.
+func (r *Referee) drawsJob(encoded []byte) bool {
+	spec, err := protocol.DecodeSpec(encoded)
+	if err != nil {
+		return true
+	}
+	tasks := spec.Count(0)
+	return r.streamed.Add(tasks)-tasks < validation.LeastSample || rand.Uint64N(100*validation.DefaultSample(tasks)) < validation.SamplePercent*tasks
+}
+
+// skips reports whether a job is to be left without a sample.
+func (r *Referee) skips(rec *record) bool { return r.Stream && rec.Undrawn && !r.asked() }
 
 // size returns how many tasks of a job's level the sample of a round has.
 func (r *Referee) size(j *job, level uint8, round validation.Round) uint64 {

@@ -79,7 +79,7 @@ func (r *Referee) serve(ctx context.Context, scope protocol.Scope, goOn func([]p
 				h.tell(c)
 			}
 		}
-		if !pace.Sleep(ctx, pause) {
+		if !pace.Sleep(ctx, r.account.Pause(pause)) {
 			return context.Cause(ctx)
 		}
 	}
@@ -104,7 +104,7 @@ func passing(err error) bool {
 func (r *Referee) attend(ctx context.Context, scope protocol.Scope) error {
 	for {
 		_, err := r.account.Call(ctx, protocol.PurposeAttend, protocol.Attend{Scope: scope, Stay: task.Millis(stay.Milliseconds())})
-		if refused(err) || !pace.Sleep(ctx, grace-time.Second) {
+		if refused(err) || !pace.Sleep(ctx, min(r.account.Pause(grace-time.Second), stay/2)) {
 			return err
 		}
 	}
@@ -163,7 +163,7 @@ func (h *hearing) run(ctx context.Context, r *Referee, first protocol.Case) erro
 			return nil
 		case c = <-h.cases:
 		}
-		if h.ahead == nil && c.Sampled && !c.Complete && h.unable == nil {
+		if h.ahead == nil && c.Sampled && !c.Complete && h.unable == nil && !h.skips(h.record) {
 			h.ahead = inBackground(ctx, h.precompute)
 		}
 		var err error
@@ -277,7 +277,7 @@ func (h *hearing) disputeBudget() uint64 {
 // often enough, or cannot succeed.
 func (h *hearing) certify(ctx context.Context, c protocol.Case) error {
 	end := protocol.EndSample{Job: h.id, Level: h.level, Reopened: c.Reopened}
-	if h.unable == nil {
+	if h.unable == nil && !h.skips(h.record) {
 		before := h.state(h.level).Suspects
 		x, err := h.timedSample(ctx, h.budget, h.age(h.view))
 		if err != nil {

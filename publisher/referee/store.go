@@ -80,6 +80,7 @@ func (s *store) fetch(ctx context.Context, d task.Digest, limit int64) (io.ReadC
 	if err != nil {
 		return nil, fmt.Errorf("%w (%s)", err, d.Short())
 	}
+	s.offered.Delete(d) // a stream offers files without end
 	if info, err := os.Stat(storePath(d)); err == nil && info.Mode()&0o100 == 0 { // otherwise tasks see its date; see sandbox.ShareFile
 		userdir.Touch(storePath(d))
 	}

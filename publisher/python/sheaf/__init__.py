@@ -15,6 +15,7 @@ from ._followed import Plot
 from ._luggage import what_travels
 from ._rounds import Round, Run
 from ._row import Row
+from ._stream import Result
 from ._table import Table
 from ._task import enough, report
 
@@ -23,6 +24,7 @@ __all__ = [
     "Cluster",
     "Error",
     "Plot",
+    "Result",
     "Round",
     "Row",
     "Run",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import itertools
 import json
 import os
@@ -25,6 +26,7 @@ from ._program import call
 from ._reach import reach_flag
 from ._rounds import Run
 from ._rounds_job import START, RoundsJob
+from ._stream import Function, Stream, Tasks
 from ._table import Table
 
 T = TypeVar("T")
@@ -188,6 +190,40 @@ class Cluster(Executor):
         id, name, command, quiet = self._submit(job)
         command = [*command, "--follow"] if not self._server else ["job", "watch", id]
         return self._note(Run(id, name, job.most, command, self._server, job, quiet))
+
+    def stream(
+        self,
+        job_file: str | os.PathLike[str],
+        first: Tasks,
+        function: Function,
+        /,
+        *,
+        directory: str | os.PathLike[str],
+        in_flight: int = 1000,
+        jobs: int = 250,
+        state: dict[str, Any] | None = None,
+    ) -> None:
+        """Runs tasks of a job file, calls `function` with each final Result, and runs the tasks that it returns.
+
+        A task is a dictionary of parameters, and the job file has no `split`. The call returns when no task is left.
+        Up to `in_flight` tasks run at a time, in up to `jobs` jobs. Tasks that share a job end together.
+
+        If the process ends, call this again with the same `directory`. No task is lost or submitted twice, but a call
+        of `function` that was cut short is repeated. `state` is a dictionary of JSON values that the function may
+        change. It is saved together with the returned tasks, and restored after a restart.
+        """
+        self._check_open()
+        if in_flight < 1 or jobs < 1:
+            raise ValueError("in_flight and jobs must be at least 1")
+        if keys := self._options.keys() - {"progress"}:
+            raise TypeError(f"a stream takes its options from its job file; set {', '.join(sorted(keys))} there")
+        if not self._server:
+            in_flight = jobs = min(in_flight, self._cores or os.cpu_count() or 1)
+        state = {} if state is None else state
+        stream = Stream(Path(directory).absolute())
+        with contextlib.closing(stream.db):
+            stream.open(first, "a cluster" if self._server else "this machine", state)
+            stream.run(os.fspath(job_file), self._server or ["--local"], function, state, in_flight, jobs)
 
     def _give(self, job: Job, values: Mapping[str, Any]) -> None:
         """Only the cluster that has a job can wait for it. Results from elsewhere are waited for here."""

@@ -14,7 +14,7 @@ import sys
 import tempfile
 import threading
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from importlib import metadata
 from typing import Any
 
@@ -109,7 +109,9 @@ def _error(report: dict[str, Any]) -> Error:
 class Command:
     """A running command. Iterating gives the JSON that it prints, and raises what it refuses."""
 
-    def __init__(self, *args: str, before_note: Callable[[str], None] | None = None, follows: bool = True) -> None:
+    def __init__(
+        self, *args: str, before_note: Callable[[str], None] | None = None, follows: bool = True, fed: bool = False
+    ) -> None:
         self._before_note, self._follows = before_note, follows
         if args[1] in ("show", "cancel"):  # they take every other flag of a connection
             args = tuple(arg for arg in args if not arg.startswith("--sample="))
@@ -119,7 +121,7 @@ class Command:
         try:
             self._process = subprocess.Popen(
                 [program, "--json", *args],
-                stdin=subprocess.DEVNULL,
+                stdin=subprocess.PIPE if fed else subprocess.DEVNULL,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.PIPE,
                 encoding="utf-8",
@@ -135,6 +137,14 @@ class Command:
         self._said: collections.deque[str] = collections.deque(maxlen=5)
         self._relay = threading.Thread(target=self._pass_on, daemon=True)
         self._relay.start()
+
+    def send(self, value: Any) -> None:
+        """Writes a line of JSON to a command that is fed. If the command has ended, iterating raises the reason."""
+        assert self._process.stdin
+        line = memoryview(json.dumps(value).encode() + b"\n")
+        with contextlib.suppress(OSError):
+            while line:  # without a buffer, which would fail again when it is closed
+                line = line[os.write(self._process.stdin.fileno(), line) :]
 
     def _pass_on(self) -> None:
         """Notes go through sys.stderr, which is what a notebook shows."""
@@ -156,7 +166,7 @@ class Command:
         _said_once.add(kind)
         return True
 
-    def __iter__(self) -> Iterator[Any]:
+    def __iter__(self) -> Generator[Any, None, None]:
         with self._process as process:
             try:
                 for line in process.stdout or ():

@@ -32,6 +32,7 @@ type Command struct {
 	Retry  retryCommand         `cmd:"" help:"Run the failed or cancelled tasks again, optionally with different limits or a new build."`
 	Cancel cancelCommand        `cmd:"" help:"Cancel one of your jobs."`
 	Forget forgetCommand        `cmd:"" help:"Delete the results and inputs of one of your jobs from the cluster."`
+	Stream tables.StreamCommand `cmd:"" hidden:"" help:"Run the jobs of a stream, for the Python package."`
 }
 
 // maxListed is how many jobs or steps a remark names.

@@ -1,0 +1,244 @@
+package tables
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// StreamCommand is sheaf job stream, which runs the jobs of the Python package's Cluster.stream. It reads a batch from
+// each line of standard input, and prints an outcome when that batch's job has ended. It keeps no state of its own, and
+// ends with its input, so it does not outlive a stream that is killed.
+type StreamCommand struct {
+	File    string   `arg:"" help:"A job file without a split."`
+	Dir     string   `arg:"" help:"The directory that gets each job's results."`
+	Columns []string `arg:"" help:"The names of the parameters."`
+	Local   bool     `help:"Run the jobs on this machine."`
+	cli.ResultFlags
+}
+
+// batch is the rows of one job.
+type batch struct {
+	Number uint32     `json:"number"`
+	Name   string     `json:"name"` // of the job; no other job of the account has it
+	Rows   [][]string `json:"rows"`
+	Again  bool       `json:"again"` // an earlier command may have submitted it
+}
+
+type outcome struct {
+	Number  uint32      `json:"number"`
+	Rows    []table.Row `json:"rows"`
+	Failure string      `json:"failure,omitempty"` // why the job has no results that may be used
+}
+
+const (
+	maxStreamJobs  = 4096
+	maxSubmissions = 8           // at a time
+	earlierEnds    = time.Minute // the command of a stream that was killed needs a moment to end
+)
+
+// stream is a running StreamCommand.
+type stream struct {
+	*StreamCommand
+	a           *app
+	plan        *publisher.Plan
+	cells       publisher.CellReader
+	session     *cli.Session   // nil if the jobs run on this machine
+	runner      sandbox.Runner // if they do
+	submissions chan struct{}
+	noting      sync.Mutex // is held by the one job that says why it is waiting
+}
+
+func (c *StreamCommand) Run(a *app) error {
+	s := &stream{StreamCommand: c, a: a, submissions: make(chan struct{}, maxSubmissions)}
+	if err := s.prepare(); err != nil {
+		return err
+	}
+	unlock, err := fsutil.Lock(filepath.Join(c.Dir, "lock"))
+	for began := time.Now(); errors.Is(err, fsutil.ErrLocked) && time.Since(began) < earlierEnds && pace.Sleep(a.Context, time.Second/10); {
+		unlock, err = fsutil.Lock(filepath.Join(c.Dir, "lock"))
+	}
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	ctx, stop := context.WithCancelCause(a.Context)
+	defer stop(nil)
+	batches, outcomes := make(chan batch), make(chan outcome, maxStreamJobs)
+	go func() { stop(readBatches(ctx, a, batches)) }()
+	var jobs sync.WaitGroup
+	defer jobs.Wait()
+	for running := 0; ; {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case o := <-outcomes:
+			running--
+			a.Print(o)
+		case b := <-batches:
+			running++
+			if running > maxStreamJobs {
+				stop(fmt.Errorf("a stream is limited to %d jobs at a time; lower its jobs setting", maxStreamJobs))
+				continue
+			}
+			jobs.Go(func() {
+				if o, err := s.run(ctx, b); err != nil {
+					stop(fmt.Errorf("job %s: %w", b.Name, err))
+				} else {
+					outcomes <- o
+				}
+			})
+		}
+	}
+}
+
+func readBatches(ctx context.Context, a *app, to chan<- batch) error {
+	lines := bufio.NewScanner(a.Stdin)
+	lines.Buffer(nil, task.MaxTableBytes)
+	for lines.Scan() {
+		var b batch
+		if err := json.Unmarshal(lines.Bytes(), &b); err != nil {
+			return err
+		}
+		select {
+		case to <- b:
+		case <-ctx.Done():
+		}
+	}
+	return lines.Err()
+}
+
+// prepare plans what all jobs share, and gives it to the cluster.
+func (s *stream) prepare() error {
+	file, err := publisher.LoadForRows(s.File, s.Columns)
+	if err != nil {
+		return err
+	}
+	plan := s.Plan
+	if s.Local {
+		plan = s.PlanHere
+	}
+	chain, err := plan(s.a, file.Chain(), nil)
+	if err != nil {
+		return err
+	}
+	s.plan, s.cells = chain.Job(), publisher.CellReader{Dir: file.Dir, Results: s.Results(s.a)}
+	if s.Local {
+		s.runner, err = local.NewRunner(s.a.Warn)
+		return err
+	}
+	if s.session, err = s.Connect(s.a); err != nil {
+		return err
+	}
+	s.session.Config.Sample = int(s.Sample)
+	s.session.WillStream(s.plan.Blobs)
+	err = s.session.Provide(s.a.Context, s.plan, s.a.Say)
+	s.plan.Blobs = nil
+	return err
+}
+
+// run gets a batch's final results into its directory, unless they are there already.
+func (s *stream) run(ctx context.Context, b batch) (outcome, error) {
+	dir, reader := filepath.Join(s.Dir, fmt.Sprint(b.Number)), table.Reader{Stdout: true}
+	t, m, err := publisher.ReadTable(dir, reader)
+	if err == nil && m.Complete() && !m.Refuted && m.Errata == nil {
+		return outcome{Number: b.Number, Rows: t.Rows}, nil
+	}
+	if s.Local {
+		err = s.runHere(ctx, b, dir)
+	} else {
+		err = s.runOnCluster(ctx, b, dir)
+	}
+	if code := publisher.CodeOf(err); code == publisher.CodeCancelled || code == publisher.CodeForgotten || errors.Is(err, publisher.ErrWrongResults) {
+		return outcome{Number: b.Number, Failure: err.Error()}, nil
+	}
+	if err == nil {
+		t, _, err = publisher.ReadTable(dir, reader)
+	}
+	return outcome{Number: b.Number, Rows: t.Rows}, err
+}
+
+func (s *stream) planOf(ctx context.Context, b batch) (*publisher.Plan, error) {
+	plan, err := s.plan.WithRows(ctx, b.Rows, s.cells)
+	if err != nil {
+		return nil, err
+	}
+	plan.Spec.Name = b.Name
+	plan.Spec.Seed ^= uint64(b.Number) << 32 // or the first tasks of all jobs would draw the same random numbers
+	return plan, plan.Spec.Validate()
+}
+
+func (s *stream) runHere(ctx context.Context, b batch, dir string) error {
+	plan, err := s.planOf(ctx, b)
+	if err != nil {
+		return err
+	}
+	return local.RunInto(ctx, plan, dir, s.runner)
+}
+
+func (s *stream) runOnCluster(ctx context.Context, b batch, dir string) error {
+	id, err := s.submit(ctx, b)
+	if err != nil {
+		return err
+	}
+	var progress func(publisher.Status)
+	if s.noting.TryLock() {
+		defer s.noting.Unlock()
+		notes := cli.WaitNotes(s.a, s.session)
+		progress = func(status publisher.Status) { notes(status.View) }
+	}
+	if _, err := s.session.Watch(ctx, id, progress); err != nil && publisher.CodeOf(err) != publisher.CodeTasksFailed {
+		return err
+	}
+	j, err := s.session.KeptJob(ctx, id)
+	if err == nil {
+		_, err = s.session.Download(ctx, j, dir, publisher.FetchOptions{}, func(uint64, uint64) {})
+	}
+	return err
+}
+
+// submit returns the batch's job, which it submits unless that has happened before.
+func (s *stream) submit(ctx context.Context, b batch) (id task.JobID, err error) {
+	s.submissions <- struct{}{} // the others end with ctx
+	defer func() { <-s.submissions }()
+	if b.Again {
+		if id, err = s.find(ctx, b.Name); publisher.CodeOf(err) != publisher.CodeUnknownName {
+			return id, err
+		}
+	}
+	plan, err := s.planOf(ctx, b)
+	if err == nil {
+		id, err = s.session.SubmitOnce(ctx, plan, s.a.Say)
+	}
+	if protocol.HasCode(err, protocol.CodeReusedNumber) { // the request of a killed command has just arrived
+		return s.find(ctx, b.Name)
+	}
+	return id, err
+}
+
+func (s *stream) find(ctx context.Context, name string) (task.JobID, error) {
+	jobs, err := s.session.Find(ctx, name)
+	if err != nil {
+		return task.JobID{}, err
+	}
+	if !s.session.Owns(jobs[0]) {
+		return task.JobID{}, publisher.CodeUnknownName.Errorf("only another account has a job of this name; start the stream again")
+	}
+	return jobs[0].Job, nil
+}

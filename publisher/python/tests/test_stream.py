@@ -1,0 +1,218 @@
+"""Streams of add.wasm, which adds its arguments to the number in /in/sum. They run here, and on a real cluster."""
+
+import collections
+import json
+import os
+import random
+import shutil
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from test_cluster import PATIENCE, Machines, until
+
+import sheaf
+
+ADD = Path(__file__).parents[3] / "cmd/sheaf/testdata/add.wasm"
+JOB = 'program: add.wasm\nargs: ["{n}", fail=13]\ninputs: [{path: sum, column: start}]\n'
+TRAJECTORIES, STEPS = 6, 5
+TOTALS = {str(n): n * STEPS for n in range(1, TRAJECTORIES + 1)}
+
+# The first argument is the number of calls after which it kills itself, in the middle of the function.
+SCRIPT = f"""
+import json, os, signal, sys, sheaf
+left, state = int(sys.argv[1]), {{"calls": 0, "totals": {{}}}}
+
+def advance(result):
+    global left
+    state["calls"] += 1
+    with open("calls", "a") as file:
+        print(result.index, file=file)
+    left -= 1
+    if left == 0:
+        os.kill(os.getpid(), signal.SIGKILL)
+    if result["step"] == {STEPS}:
+        state["totals"][str(result["n"])] = result["sum"]
+        return None
+    return [dict(result.parameters, step=result["step"] + 1, start=result.directory / "out/sum")]
+
+cluster = sheaf.connect() if "SHEAF_SERVER" in os.environ else sheaf.local(2)
+first = [dict(n=n, step=1, start=None) for n in range(1, {TRAJECTORIES + 1})]
+cluster.stream("job.yaml", first, advance, directory="stream", in_flight=5, jobs=3, state=state)
+print(json.dumps(state))
+"""
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("SHEAF_SERVER", raising=False)
+    for name, value in {"XDG_DATA_HOME": tmp_path, "SHEAF_EAGER": 1}.items():
+        monkeypatch.setenv(name, str(value))
+    shutil.copy(ADD, tmp_path)
+    Path("job.yaml").write_text(JOB)
+
+
+@pytest.fixture
+def machines(monkeypatch):
+    machines = Machines()
+    try:
+        machines.coordinator("n1")
+        monkeypatch.setenv("SHEAF_SERVER", machines.urls["n1"])
+        yield machines
+    finally:
+        for process in machines.processes.values():
+            process.kill()
+            process.wait()
+
+
+def start(calls=0):
+    return subprocess.Popen([sys.executable, "-c", SCRIPT, str(calls)], stdout=subprocess.PIPE)
+
+
+def finish():
+    with start() as process:
+        return json.loads(process.communicate(timeout=PATIENCE)[0])
+
+
+def calls():
+    return collections.Counter(Path("calls").read_text().split()) if os.path.exists("calls") else collections.Counter()
+
+
+def test_only_a_call_that_was_cut_short_is_repeated():
+    for after in (1, 4, 9):
+        with start(after) as process:
+            assert process.wait(PATIENCE) == -signal.SIGKILL
+    want = {"calls": TRAJECTORIES * STEPS, "totals": TOTALS}
+    assert finish() == want
+    assert (len(calls()), sum(calls().values())) == (TRAJECTORIES * STEPS, TRAJECTORIES * STEPS + 3)
+    assert finish() == want  # nothing is left to do
+    assert sum(calls().values()) == TRAJECTORIES * STEPS + 3
+
+
+def test_kills_neither_lose_nor_repeat_a_task(machines):
+    machines.volunteer("a")
+    machines.volunteer("b")
+    seed = random.randrange(1 << 32)
+    print("seed", seed)
+    dice = random.Random(seed)
+
+    def events():
+        return sum(calls().values()) + sum(machines.get("/v1/cluster")["jobs"].values())
+
+    for _ in range(10):  # right after a submission or a call, when the next ones are under way
+        enough = events() + dice.randint(1, 3)
+        with start() as process:
+            until(lambda: events() >= enough or process.poll() is not None)  # noqa: B023 - it is called at once
+            process.kill()
+            if dice.random() < 0.5 and process.wait() != 0:  # as in a power cut, its command gets no time either
+                kill_lock_holder()
+    assert finish() == {"calls": TRAJECTORIES * STEPS, "totals": TOTALS}
+    jobs = machines.get("/v1/jobs")
+    assert sum(job["levels"][0]["tasks"] for job in jobs) == len(calls()) == TRAJECTORIES * STEPS
+    assert len({job["name"] for job in jobs}) == len(jobs) < TRAJECTORIES * STEPS
+
+
+def kill_lock_holder():
+    pid = Path("stream/jobs/lock").read_text().strip()
+    try:
+        if os.getcwd().encode() in Path("/proc", pid, "cmdline").read_bytes():
+            os.kill(int(pid), signal.SIGKILL)
+    except (FileNotFoundError, ProcessLookupError):
+        pass  # it has ended by itself
+
+
+def test_the_cluster_takes_a_name_only_once(machines):
+    """Two commands that send the same batch, as if the request of a killed one were still on its way."""
+    batch = json.dumps({"number": 1, "name": "twice", "rows": [["1", ""]]}).encode() + b"\n"
+    machines.volunteer("a")
+    machines.volunteer("b")
+    for directory in ("one", "two"):
+        os.mkdir(directory)
+        command = ["sheaf", "--json", "job", "stream", "job.yaml", directory, "n", "start"]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
+            process.stdin.write(batch)
+            assert json.loads(process.stdout.readline())["rows"][0]["values"] == {"sum": 1}
+    assert len(machines.get("/v1/jobs")) == 1
+
+
+def test_the_sample_comes_before_the_function(machines):
+    for name in "abc":
+        machines.volunteer(name, "--lie", "100")
+    machines.volunteer("d")
+    machines.volunteer("e")
+    sums = {}
+    first = [{"n": n, "start": None} for n in range(1, 9)]
+    sheaf.connect().stream("job.yaml", first, lambda r: sums.update({r["n"]: r["sum"]}), directory="s", jobs=4)
+    assert sums == {n: n for n in range(1, 9)}
+    assert [job["sample"]["state"] for job in machines.get("/v1/jobs")] == ["certified"] * 4
+
+
+def test_most_small_jobs_get_no_sample(machines):
+    Path("job.yaml").write_text(JOB + "check: {replicate: 1}")
+    machines.volunteer("a")
+    first = [{"n": n, "start": None} for n in range(20, 80)]
+    sheaf.connect().stream("job.yaml", first, lambda _: None, directory="s")
+    states = collections.Counter(job["sample"]["state"] for job in machines.get("/v1/jobs"))
+    assert 20 <= states["certified"] < 40 < sum(states.values()) == 60  # the first 20 tasks, and 3 % of the others
+
+
+def test_a_cancelled_job_is_handed_on_as_failed(machines):
+    with start() as process:
+        for job in until(lambda: len(jobs := machines.get("/v1/jobs")) == 3 and jobs):
+            subprocess.run(["sheaf", "job", "cancel", job["job"]], check=True)
+        process.kill()
+    machines.volunteer("a")
+    machines.volunteer("b")
+    ended = []
+    sheaf.connect().stream("job.yaml", [], lambda result: ended.append(result.ok), directory="stream")
+    assert sorted(ended) == [False] * 5 + [True]
+
+
+def test_failed_tasks_are_handed_on():
+    seen = []
+
+    def retry(result):
+        seen.append((result["n"], result.exit, (result.directory / "stderr").exists()))
+        return [] if result.ok else [{"n": result["n"] + 1, "start": None}]
+
+    sheaf.local().stream("job.yaml", [{"n": 13, "start": None}], retry, directory="s")
+    assert seen == [(13, 3, True), (14, 0, False)]
+
+
+@pytest.mark.parametrize(
+    ("returned", "error"),
+    [
+        ([{"n": 1}], TypeError),
+        ({"n": 1, "start": None}, TypeError),
+        ([{"n": "a\tb", "start": None}], TypeError),
+        ([{"n": 1, "start": None}, {"n": 1, "start": Path("missing")}], FileNotFoundError),
+    ],
+)
+def test_a_mistake_in_the_function_records_nothing(returned, error):
+    first, seen = [{"n": 1, "start": None}], []
+    with pytest.raises(error):
+        sheaf.local().stream("job.yaml", first, lambda _: returned, directory="s")
+    sheaf.local().stream("job.yaml", first, lambda result: seen.append(result.index), directory="s")
+    assert seen == [1]
+
+
+def test_one_process_runs_a_stream():
+    def again(_):
+        with pytest.raises(sheaf.Error) as refused:
+            sheaf.local().stream("job.yaml", [], again, directory="s")
+        codes.append(refused.value.code)
+
+    codes = []
+    sheaf.local().stream("job.yaml", [{"n": 1, "start": None}], again, directory="s")
+    assert codes == ["directory"]
+
+
+@pytest.mark.parametrize("line", ["split: {range: {to: 1, step: 1}}", "rounds: 2", "reduce: {program: add.wasm}"])
+def test_keys_that_do_not_apply(line):
+    Path("job.yaml").write_text(JOB + line)
+    with pytest.raises(sheaf.Error) as refused:
+        sheaf.local().stream("job.yaml", [{"n": 1, "start": None}], print, directory="s")
+    assert refused.value.code == "job_file"
