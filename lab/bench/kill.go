@@ -35,6 +35,7 @@ type Command struct {
 	Partners benchPartnersCommand `cmd:"" help:"Compare borrowed volunteers with a cluster's own."`
 	Short    benchShortCommand    `cmd:"" help:"Measure how many short tasks one volunteer finishes per second."`
 	Chain    benchChainCommand    `cmd:"" help:"Measure how long a cluster pauses between rounds, and between the jobs of a chain."`
+	Stream   benchStreamCommand   `cmd:"" help:"Compare the time of trajectories as a stream and in rounds, on simulated hosts."`
 	Trust    benchTrustCommand    `cmd:"" help:"Run a job with twelve volunteers, of whom five return wrong results, and count what gets through."`
 	Attack   benchAttackCommand   `cmd:"" hidden:""`
 	Replace  benchReplaceCommand  `cmd:"" help:"Replace all coordinators of a cluster, one after the other, and count what is lost."`
