@@ -2,6 +2,7 @@ package tables
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,8 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -80,29 +83,26 @@ func (c *StreamCommand) Run(a *app) error {
 
 	ctx, stop := context.WithCancelCause(a.Context)
 	defer stop(nil)
-	batches, outcomes := make(chan batch), make(chan outcome, maxStreamJobs)
+	batches := make(chan batch)
 	go func() { stop(readBatches(ctx, a, batches)) }()
-	var jobs sync.WaitGroup
-	defer jobs.Wait()
-	for running := 0; ; {
+	var printing sync.Mutex // the reader may be busy sending, so the loop below must not wait for it
+	var jobs errgroup.Group
+	jobs.SetLimit(maxStreamJobs)
+	for {
 		select {
 		case <-ctx.Done():
-			return context.Cause(ctx)
-		case o := <-outcomes:
-			running--
-			a.Print(o)
+			return cmp.Or(jobs.Wait(), context.Cause(ctx))
 		case b := <-batches:
-			running++
-			if running > maxStreamJobs {
-				stop(fmt.Errorf("a stream is limited to %d jobs at a time; lower its jobs setting", maxStreamJobs))
-				continue
-			}
-			jobs.Go(func() {
-				if o, err := s.run(ctx, b); err != nil {
+			jobs.Go(func() error {
+				o, err := s.run(ctx, b)
+				if err != nil {
 					stop(fmt.Errorf("job %s: %w", b.Name, err))
-				} else {
-					outcomes <- o
+					return nil
 				}
+				printing.Lock()
+				defer printing.Unlock()
+				a.Print(o)
+				return nil
 			})
 		}
 	}

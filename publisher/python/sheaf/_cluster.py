@@ -26,7 +26,7 @@ from ._program import call
 from ._reach import reach_flag
 from ._rounds import Run
 from ._rounds_job import START, RoundsJob
-from ._stream import Function, Stream, Tasks
+from ._stream import MAX_JOBS, Function, Stream, Tasks
 from ._table import Table
 
 T = TypeVar("T")
@@ -213,8 +213,8 @@ class Cluster(Executor):
         change. It is saved together with the returned tasks, and restored after a restart.
         """
         self._check_open()
-        if in_flight < 1 or jobs < 1:
-            raise ValueError("in_flight and jobs must be at least 1")
+        if in_flight < 1 or not 1 <= jobs <= MAX_JOBS:
+            raise ValueError(f"in_flight must be at least 1, and jobs from 1 to {MAX_JOBS}")
         if keys := self._options.keys() - {"progress"}:
             raise TypeError(f"a stream takes its options from its job file; set {', '.join(sorted(keys))} there")
         if not self._server:

@@ -7,7 +7,6 @@ once. So whenever the process dies, a restart can repeat its last step without h
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
 import secrets
@@ -22,6 +21,7 @@ from ._program import Command
 from ._row import Row
 
 FORMAT = 1
+MAX_JOBS = 4096  # of the sheaf command
 MAX_ROW_BYTES = 8 << 10  # half of what a table allows, which counts the longest value of each column
 TABLES = (
     "CREATE TABLE stream (name TEXT, place TEXT, columns TEXT, state TEXT)",
@@ -147,7 +147,8 @@ class Stream:
         if not self.db.execute("SELECT 1 FROM tasks").fetchone():
             return
         command = Command("job", "stream", *flags, "--", file, str(self.directory / "jobs"), *self.columns, fed=True)
-        with contextlib.closing(iter(command)) as outcomes:
+        outcomes = iter(command)
+        try:
             earlier = self.db.execute("SELECT DISTINCT job FROM tasks WHERE job IS NOT NULL").fetchall()
             running = {job: self._send(command, job, again=True) for (job,) in earlier}
             while True:
@@ -158,3 +159,6 @@ class Stream:
                 outcome = next(outcomes)
                 self._hand_on(outcome, function, state)
                 del running[outcome["number"]]
+        finally:
+            command.stop()
+            outcomes.close()

@@ -171,6 +171,22 @@ def test_a_cancelled_job_is_handed_on_as_failed(machines):
     assert sorted(ended) == [False] * 5 + [True]
 
 
+def test_a_restart_with_more_than_a_pipe_can_hold(machines):
+    """The command reports the finished jobs while the stream is still sending them."""
+    Path("job.yaml").write_text(JOB + "check: {replicate: 1}")
+    machines.volunteer("a")
+    cluster, seen = sheaf.connect(sample="off"), []
+
+    def stop(_):
+        until(lambda: len(list(Path("s/jobs").glob("*/manifest.json"))) == 40)
+        raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        cluster.stream("job.yaml", [{"n": 1, "start": None, "note": "x" * 8000}] * 40, stop, directory="s")
+    cluster.stream("job.yaml", [], lambda result: seen.append(result.index), directory="s")
+    assert sorted(seen) == list(range(1, 41))
+
+
 def test_failed_tasks_are_handed_on():
     seen = []
 
