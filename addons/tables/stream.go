@@ -31,7 +31,7 @@ type StreamCommand struct {
 	File    string   `arg:"" help:"A job file without a split."`
 	Dir     string   `arg:"" help:"The directory that gets each job's results."`
 	Columns []string `arg:"" help:"The names of the parameters."`
-	Local   bool     `help:"Run the jobs on this machine."`
+	Cores   int      `help:"Run the jobs on this many cores of this machine, instead of on a cluster."`
 	cli.ResultFlags
 }
 
@@ -58,17 +58,17 @@ const (
 // stream is a running StreamCommand.
 type stream struct {
 	*StreamCommand
-	a           *app
-	plan        *publisher.Plan
-	cells       publisher.CellReader
-	session     *cli.Session   // nil if the jobs run on this machine
-	runner      sandbox.Runner // if they do
-	submissions chan struct{}
-	noting      sync.Mutex // is held by the one job that says why it is waiting
+	a       *app
+	plan    *publisher.Plan
+	cells   publisher.CellReader
+	session *cli.Session   // nil if the jobs run on this machine
+	runner  sandbox.Runner // if they do
+	turns   chan struct{}  // has a token for each submission that is under way, or for each local task
+	noting  sync.Mutex     // is held by the one job that says why it is waiting
 }
 
 func (c *StreamCommand) Run(a *app) error {
-	s := &stream{StreamCommand: c, a: a, submissions: make(chan struct{}, maxSubmissions)}
+	s := &stream{StreamCommand: c, a: a, turns: make(chan struct{}, maxSubmissions)}
 	if err := s.prepare(); err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (s *stream) prepare() error {
 		return err
 	}
 	plan := s.Plan
-	if s.Local {
+	if s.Cores > 0 {
 		plan = s.PlanHere
 	}
 	chain, err := plan(s.a, file.Chain(), nil)
@@ -139,7 +139,8 @@ func (s *stream) prepare() error {
 		return err
 	}
 	s.plan, s.cells = chain.Job(), publisher.CellReader{Dir: file.Dir, Results: s.Results(s.a)}
-	if s.Local {
+	if s.Cores > 0 {
+		s.turns = make(chan struct{}, max(1, s.Cores/s.plan.Spec.Setup.Cores()))
 		s.runner, err = local.NewRunner(s.a.Warn)
 		return err
 	}
@@ -160,7 +161,7 @@ func (s *stream) run(ctx context.Context, b batch) (outcome, error) {
 	if err == nil && m.Complete() && !m.Refuted && m.Errata == nil {
 		return outcome{Number: b.Number, Rows: t.Rows}, nil
 	}
-	if s.Local {
+	if s.Cores > 0 {
 		err = s.runHere(ctx, b, dir)
 	} else {
 		err = s.runOnCluster(ctx, b, dir)
@@ -185,6 +186,8 @@ func (s *stream) planOf(ctx context.Context, b batch) (*publisher.Plan, error) {
 }
 
 func (s *stream) runHere(ctx context.Context, b batch, dir string) error {
+	s.turns <- struct{}{}
+	defer func() { <-s.turns }()
 	plan, err := s.planOf(ctx, b)
 	if err != nil {
 		return err
@@ -215,8 +218,8 @@ func (s *stream) runOnCluster(ctx context.Context, b batch, dir string) error {
 
 // submit returns the batch's job, which it submits unless that has happened before.
 func (s *stream) submit(ctx context.Context, b batch) (id task.JobID, err error) {
-	s.submissions <- struct{}{} // the others end with ctx
-	defer func() { <-s.submissions }()
+	s.turns <- struct{}{} // the others end with ctx
+	defer func() { <-s.turns }()
 	if b.Again {
 		if id, err = s.find(ctx, b.Name); publisher.CodeOf(err) != publisher.CodeUnknownName {
 			return id, err

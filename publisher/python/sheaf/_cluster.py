@@ -217,13 +217,14 @@ class Cluster(Executor):
             raise ValueError(f"in_flight must be at least 1, and jobs from 1 to {MAX_JOBS}")
         if keys := self._options.keys() - {"progress"}:
             raise TypeError(f"a stream takes its options from its job file; set {', '.join(sorted(keys))} there")
+        cores = self._cores or os.cpu_count() or 1
         if not self._server:
-            in_flight = jobs = min(in_flight, self._cores or os.cpu_count() or 1)
+            in_flight = jobs = min(in_flight, cores)
         state = {} if state is None else state
         stream = Stream(Path(directory).absolute())
         with contextlib.closing(stream.db):
             stream.open(first, "a cluster" if self._server else "this machine", state)
-            stream.run(os.fspath(job_file), self._server or ["--local"], function, state, in_flight, jobs)
+            stream.run(os.fspath(job_file), self._server or [f"--cores={cores}"], function, state, in_flight, jobs)
 
     def _give(self, job: Job, values: Mapping[str, Any]) -> None:
         """Only the cluster that has a job can wait for it. Results from elsewhere are waited for here."""
