@@ -107,6 +107,9 @@ func (f *Files) Request(ctx context.Context, t *task.Task) (q sandbox.Request, e
 
 // pathOf returns the absolute path of a blob that is a file, and otherwise "".
 func pathOf(blob io.ReaderAt) string {
+	if path, ok := blob.(closedFile); ok {
+		return string(path)
+	}
 	file, ok := blob.(*os.File)
 	if !ok {
 		return ""
@@ -158,8 +161,8 @@ func (f *Files) blob(ctx context.Context, d task.Digest) (io.ReaderAt, error) {
 		return nil, err
 	}
 	at, ok := file.(io.ReaderAt) // a file, of any size
-	if ok && len(f.open) >= maxOpen {
-		return closedFile{f, d}, file.Close()
+	if path := pathOf(at); path != "" && len(f.open) >= maxOpen {
+		return closedFile(path), file.Close()
 	}
 	f.open = append(f.open, file)
 	if !ok {
@@ -176,19 +179,16 @@ func (f *Files) blob(ctx context.Context, d task.Digest) (io.ReaderAt, error) {
 // maxOpen bounds the files that stay open, since input columns can name thousands.
 const maxOpen = 128
 
-// closedFile is opened for each read.
-type closedFile struct {
-	files  *Files
-	digest task.Digest
-}
+// closedFile is the path of a file that is opened for each read.
+type closedFile string
 
-func (r closedFile) ReadAt(b []byte, offset int64) (int, error) {
-	file, err := r.files.openBlob(context.Background(), r.digest)
+func (path closedFile) ReadAt(b []byte, offset int64) (int, error) {
+	file, err := os.Open(string(path))
 	if err != nil {
 		return 0, err
 	}
 	defer file.Close()
-	return file.(io.ReaderAt).ReadAt(b, offset)
+	return file.ReadAt(b, offset)
 }
 
 func (f *Files) openBlob(ctx context.Context, d task.Digest) (io.ReadCloser, error) {
