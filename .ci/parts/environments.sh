@@ -40,3 +40,12 @@ examples() {
     cluster environments DIR "$job"
   done
 }
+
+check long water "$PYTHON $LIBRARY $AGENT" addons/tables/stream.go lab/bench/{stream.go,trajectories.py} examples/{water,local.sh}
+water() {
+  need_sheaf
+  step "GROMACS as a stream that is killed, beside a liar"
+  cluster water DIR
+  step "a small stream on simulated hosts, timed"
+  PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$PWD/publisher/python "$BUILT/sheaf" bench stream --trajectories 20 --hosts 20 --steps 3 --task 100ms --json | tail -n 1
+}

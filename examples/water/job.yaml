@@ -1,0 +1,6 @@
+project: examples
+program: step.sh
+requirements: environment.yml
+args: ["{seed}", "{step}"]
+inputs: [md.mdp, topol.top, {path: start.cpt, column: start}]
+results: [md.cpt, stdout]
