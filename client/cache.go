@@ -17,6 +17,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
@@ -118,6 +119,9 @@ func openCache(dir string, limit int64) (*cache, error) {
 			continue
 		}
 		e := &cacheEntry{size: info.Size(), image: info.IsDir(), used: info.ModTime()}
+		if !e.image && sandbox.IsShared(info) {
+			e.used = time.Now()
+		}
 		if e.image {
 			if e.size, err = imagedir.Size(c.path(digest)); err != nil {
 				_ = c.remove(digest, e) // somebody has deleted parts of it
@@ -314,7 +318,7 @@ func (c *cache) verified(d task.Digest, e *cacheEntry) (*cached, error) {
 		return nil, diskError(os.Remove(c.path(d)))
 	}
 	f.size, e.whole = n, time.Now()
-	if info, err := f.Stat(); err == nil && info.Mode()&0o100 == 0 { // otherwise tasks see its date; see sandbox.ShareFile
+	if info, err := f.Stat(); err == nil && !sandbox.IsShared(info) {
 		_ = os.Chtimes(c.path(d), e.whole, e.whole) // only the order after a restart depends on it
 	}
 	return f, nil

@@ -3,6 +3,7 @@ package protocol
 import (
 	"cmp"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"github.com/sheafgrid/sheaf/task"
@@ -16,7 +17,7 @@ type Needs struct {
 	Meter   uint16
 	Memory  uint64 // bytes for each task
 	Cores   int    // for each task, if it has a task.Workspace; otherwise 0
-	Disk    uint64 // bytes for the image, or 0
+	Disk    uint64 // bytes for the image and the large inputs of a workspace, or 0
 	Stdin   bool   // the tasks have a standard input
 	Setup   bool   // the tasks have a task.Setup
 	Image3  bool   // the program is an image of version 3
@@ -29,10 +30,15 @@ func NeedsOf(spec *task.JobSpec, level uint8) Needs {
 		Meter: spec.MeterOf(level), Memory: spec.MemoryOf(level), Disk: spec.ImageDisk(level),
 		Stdin: level == 0 && spec.Stdin != "", Setup: level == 0 && spec.Setup != nil,
 	}
+	n.Image3 = n.Disk > 0 && spec.Image.Version3
 	if setup := spec.SetupOf(level); setup.HasWorkspace() {
 		n.Cores = setup.Cores()
+		for _, in := range slices.Concat(spec.Inputs, spec.Results) {
+			if in.Size >= task.PiecesFrom {
+				n.Disk += uint64(in.Size)
+			}
+		}
 	}
-	n.Image3 = n.Disk > 0 && spec.Image.Version3
 	if spec.Regions != nil {
 		n.Regions = spec.Regions.Require
 	}

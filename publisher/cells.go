@@ -129,11 +129,14 @@ func (pl *planner) readCells(ctx context.Context) error {
 		return nil
 	}
 	t := pl.Split.Table
-	shared, err := pl.inputSize("inputs", pl.Inputs, "", false)
+	shared, err := pl.inputSize("inputs", pl.Inputs, "", pl.Proof == nil) // assemble checks again, once it knows the program
 	if err != nil {
 		return err
 	}
 	r := CellReader{Dir: filepath.Dir(pl.local(t.File)), Results: pl.results, Room: max(1, pl.inputRoom()-shared)}
+	if pl.Proof == nil && pl.setup(nil, nil, "", shared > pl.inputRoom()).HasWorkspace() {
+		r.Room = task.MaxInputSize
+	}
 	pl.Split.Table = &TableFile{File: t.File}
 	if pl.Split.Table.read, pl.cells, err = r.Read(ctx, &t.read, pl.columns); err != nil && ctx.Err() == nil {
 		err = pl.fail("split.table", "%s: %w", clip(t.File), err)

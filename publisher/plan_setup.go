@@ -35,6 +35,10 @@ func (pl *planner) planSetup(ctx context.Context, p *Plan, archive string, large
 	dirs, warnings := pl.outputDirs(ctx, script, inputs)
 	p.Spec.Setup, p.optionalSetup = pl.setup(script.TaskEnv(ctx, inputs), dirs, archive, largeInputs), named == nil
 	p.Warnings = slices.Concat(p.Warnings, secretWarnings(pl.Env), warnings, script.SetupWarnings(ctx, &p.Spec))
+	if w := pl.Workspace; w.Checkpoint && len(w.Results) == 0 {
+		p.Warnings = append(p.Warnings, "Without results, everything that a task prints counts, but an interrupted task loses what it has printed. "+
+			"Name the files that count with results, or volunteers may disagree.")
+	}
 	return nil
 }
 

@@ -348,7 +348,7 @@ func (r Reason) Sentence() string {
 	case ReasonClass:
 		return "The waiting tasks use native programs, whose results are compared between machines with the same kind of CPU; there are too few machines like this one."
 	case ReasonImage:
-		return "The waiting tasks run in a container image, but this machine offers too little disk space (disk_mib) or its system cannot run the image; run sheaf client doctor to find out which."
+		return "The waiting tasks have a container image or large inputs, but this machine offers too little disk space (disk_mib) or its system cannot run images; run sheaf client doctor to find out which."
 	case ReasonRegion:
 		return "The waiting tasks are restricted to other countries; if this machine's region is not set, set it with a command such as sheaf client set region=DE (for Germany)."
 	case ReasonTrial:

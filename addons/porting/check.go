@@ -168,8 +168,16 @@ func showCosts(a *app, f *trial.Report) {
 	if v.EachTask > 0 {
 		fetches += fmt.Sprintf(" and %s per task", quantity.BytesText(v.EachTask))
 	}
-	a.Item("volunteers", "A machine must offer %s of memory per task, as set by limits.memory. Here, a task used %s including overhead. Each machine %s.",
-		v.MemoryMB, v.HeldMB, fetches)
+	offer := fmt.Sprintf("%s of memory per task, as set by limits.memory", v.MemoryMB)
+	setup := f.Plan.Spec.Setup
+	if setup.Space().Scratch > 0 {
+		offer += " and limits.scratch"
+	}
+	if setup.Cores() > 1 {
+		offer += fmt.Sprintf(", and %d cores", setup.Cores())
+	}
+	a.Item("volunteers", "A machine must offer %s. Here, a task used %s including overhead. Each machine %s.",
+		offer, v.HeldMB, fetches)
 	attempts := terminal.Plural(w.Attempts, "attempt")
 	if f.Plan.Spec.Check.Bound > 0 { // the number of spot checks is a forecast
 		attempts = "about " + terminal.Plural(roughly(w.Attempts), "attempt") + " if all volunteers are honest"

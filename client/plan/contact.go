@@ -21,7 +21,7 @@ func (p *planner) contact() {
 	p.weigh()
 	reports, by := p.reports()
 	want, widest, low := p.want(), p.widest(), p.low()
-	if gap := p.gap(); gap > 0 && want <= gap && p.takesWork() {
+	if gap := p.mayHold(p.gap()); gap > 0 && want <= gap && p.takesWork() {
 		want, widest, low = gap, min(gap, widest), true
 	}
 	at, why := p.nextRoutineCall(want), because(CodeDue, "A check-in with a coordinator is due.")
@@ -277,7 +277,12 @@ func (p *planner) want() int {
 	}
 	n := int((room + b.typical - 1) / b.typical)
 	n = min(n, max(2*p.soon-b.tasks, 2*b.measured))
-	return max(min(p.room(n), protocol.MayHold(p.soon)-b.open, protocol.MaxWanted, protocol.MaxHeld-len(p.queue.Attempts)), 0)
+	return p.mayHold(p.room(n))
+}
+
+// mayHold returns how many of n further attempts the protocol allows.
+func (p *planner) mayHold(n int) int {
+	return max(min(n, protocol.MayHold(p.soon)-p.buffer.open, protocol.MaxWanted, protocol.MaxHeld-len(p.queue.Attempts)), 0)
 }
 
 // low reports that cores may soon be idle, so that a call must not wait: too little is in reserve.

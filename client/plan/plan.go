@@ -334,6 +334,8 @@ func (p *planner) fetch() {
 		case a.RetryAt.After(p.now):
 			p.why[i] = because(CodeRetry, "Download failed. Retrying in %s.", span(a.RetryAt.Sub(p.now)))
 			p.wake(a.RetryAt)
+		case a.NoRoom:
+			p.why[i] = because(CodeWaiting, "Waiting for other tasks to free disk space for its inputs.")
 		case room <= 0 && (!p.hurry[i] || fetching >= maxTransfers):
 			p.why[i] = because(CodeWaiting, "Waiting for earlier tasks to start.")
 		default:

@@ -57,6 +57,7 @@ type Attempt struct {
 	RetryAt   time.Time // after a failed fetch or upload: not before
 	Since     time.Time // it was accepted, is held, or can be reported; zero: since long ago
 	Streams   bool      // it reads inputs over the network while it runs
+	NoRoom    bool      // its inputs do not fit on the disk until other tasks have ended
 	Saved     bool      // a state is on the disk, from which it goes on if it is stopped
 	Progress  Progress
 }

@@ -10,9 +10,9 @@ import (
 // width returns how many cores an attempt uses.
 func (a *Attempt) width() int { return max(a.Cores, 1) }
 
-// turn orders tasks of different widths. It is halfway to the deadline, so even a task with a long term gets its turn
-// in time, however many short ones arrive after it.
-func (a *Attempt) turn() time.Time { return a.Deadline.Add(-a.Term / 2) }
+// turn orders tasks of different widths. It is halfway to the deadline, but at most an hour after the task has arrived, so
+// that later tasks with shorter terms cannot keep it waiting for long.
+func (a *Attempt) turn() time.Time { return a.Deadline.Add(min(a.Term/2, time.Hour) - a.Term) }
 
 // pack decides which tasks run, if any of them needs several cores. Each task in turn takes its cores if enough are left.
 // Later tasks therefore fill the gaps, and are paused when an earlier one can use their cores.

@@ -98,9 +98,9 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 		return "Volunteers have taken some of the tasks; not all have been handed out.", ""
 	case st.Begun() == st.Count:
 		return waitsForLast(v, id, j, spec, owner), ""
-	case spec.ImageDisk(st.Level) > 0:
-		return fmt.Sprintf("The job is waiting for volunteers who allow native programs from project %s, run Linux on %s, and have %s of disk space for the job's image.",
-			project, native.Arch, mebibytes(spec.ImageDisk(st.Level))), join + "; sheaf client doctor shows a machine's image size limit, which depends on disk_mib"
+	case protocol.NeedsOf(spec, st.Level).Disk > 0:
+		return fmt.Sprintf("The job is waiting for volunteers who allow native programs from project %s, run Linux on %s, and have %s of disk space for the job's image and inputs.",
+			project, native.Arch, mebibytes(protocol.NeedsOf(spec, st.Level).Disk)), join + "; sheaf client doctor shows a machine's image size limit, which depends on disk_mib"
 	case native.Native():
 		return fmt.Sprintf("The job is waiting for enough volunteers who allow native programs from project %s and have the same CPU class.", project), join
 	case spec.Regions != nil && len(spec.Regions.Require) > 0:

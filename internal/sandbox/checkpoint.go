@@ -91,7 +91,6 @@ type keeper struct {
 	size    int64
 	started bool      // a state has begun and not ended
 	last    time.Time // the last one began
-	renewed bool      // a state has been kept since the last call of open
 	waiting bool      // the next file is complete, but a virus scanner has prevented its renaming
 }
 
@@ -106,7 +105,6 @@ func newKeeper(q *Request) *keeper {
 
 // open returns the state to go on from, and its length; nil if there is none.
 func (k *keeper) open() (*os.File, int64, error) {
-	k.renewed = false
 	f, err := os.Open(k.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if k.goBack() {
@@ -290,7 +288,6 @@ func (k *keeper) replace() error {
 	if k.files {
 		_ = os.Rename(k.Path, k.Path+PreviousSuffix) // there may be none
 	}
-	k.renewed = true
 	err := fsutil.Rename(k.nextPath(), k.Path)
 	k.waiting = fsutil.IsBusy(err)
 	if k.waiting {

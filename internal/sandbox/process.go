@@ -46,9 +46,11 @@ type process struct {
 	waited bool          // its number may belong to another process by now
 	done   chan struct{} // closed when it is gone
 
-	halted bool // see halt
-	saving bool // see beginSave
-	saved  bool // it has been halted ever since it was last saved
+	halted   bool          // see halt
+	haltedAt time.Time     // when halt was last called
+	stood    time.Duration // how long it had been halted until then
+	saving   bool          // see beginSave
+	ending   bool          // see hurrySave
 }
 
 // start starts a child that may use the given bytes of memory. ended kills the child, and releases its cgroup and GPU.
@@ -200,31 +202,55 @@ func (p *process) kill() {
 func (p *process) halt(stop bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.halted, p.saved = stop, p.saved && stop
-	if !p.waited && !p.saving {
-		_ = child.Pause(p.cmd.Process, stop) // it may be dead already
-	}
+	p.stood, p.haltedAt, p.halted = p.standstill(), time.Now(), stop
+	p.signal()
 }
 
-// beginSave pauses a native program but not its supervisor, and postpones the effect of halt until endSave. It does
-// nothing and returns false if the program has not run since it was last saved.
-func (p *process) beginSave() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.saving = !p.waited && !p.saved; p.saving {
-		_ = child.Pause(p.cmd.Process, true)
+// standstill returns how long the child has been halted in all. The caller holds mu.
+func (p *process) standstill() time.Duration {
+	if p.halted {
+		return p.stood + time.Since(p.haltedAt)
+	}
+	return p.stood
+}
+
+// signal makes the child stop or run, as its fields say. The caller holds mu.
+func (p *process) signal() {
+	switch {
+	case p.waited:
+	case p.saving && (!p.halted || p.ending):
 		child.Wake(p.cmd.Process)
+	default:
+		_ = child.Pause(p.cmd.Process, p.halted) // it may be dead already
 	}
-	return p.saving
 }
 
-func (p *process) endSave() {
+// beginSave pauses a native program until end is called. Meanwhile, halt affects only its supervisor. end returns how long
+// the supervisor could work.
+func (p *process) beginSave() (end func() time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.saving, p.saved = false, p.halted
 	if !p.waited {
-		_ = child.Pause(p.cmd.Process, p.halted)
+		_ = child.Pause(p.cmd.Process, true)
 	}
+	p.saving = true
+	p.signal()
+	began, stood := time.Now(), p.standstill()
+	return func() time.Duration {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.saving = false
+		p.signal()
+		return time.Since(began) - (p.standstill() - stood)
+	}
+}
+
+// hurrySave lets saves proceed even while the child is halted, because it is about to be killed.
+func (p *process) hurrySave() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.ending = true
+	p.signal()
 }
 
 // usage is what the child takes of the machine, if the system tells.

@@ -34,9 +34,9 @@ func (r *run) start(context.Context, uint64, *wall) (p *process, ended func(), e
 	return p, p.end, nil
 }
 
-// beginSave and endSave are for native programs, which a browser does not run.
-func (*process) beginSave() bool { return false }
-func (*process) endSave()        {}
+// beginSave and hurrySave are for native programs, which a browser does not run.
+func (*process) beginSave() func() time.Duration { return nil }
+func (*process) hurrySave()                      {}
 
 // startWorker takes the arguments of Child's constructor.
 func startWorker(program string, rehearsed bool, compiled js.Value) *process {

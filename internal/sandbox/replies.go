@@ -38,7 +38,6 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 				break
 			}
 			landlock = int(payload[0])
-			r.saves.begin()
 		case frameTranslation:
 			if translated {
 				err = errors.New("received compiled code that was not requested")
@@ -52,7 +51,11 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 			r.keep(made)
 		case frameProgress:
 			var p Progress
-			if p, err = decodeProgress(payload); err == nil && r.onProgress != nil {
+			if p, err = decodeProgress(payload); err != nil {
+				break
+			}
+			r.saves.progress(p)
+			if r.onProgress != nil {
 				p.Compiling = r.compiling
 				r.onProgress(p)
 			}
@@ -85,7 +88,7 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 		case frameOutcome:
 			var o Outcome
 			if o, err = decodeOutcome(payload, r.Limits); err == nil {
-				if r.saves.suspects(o.Exit) {
+				if r.saves.suspects(&o) {
 					return Outcome{}, failedResuming(o.Exit)
 				}
 				o.Landlock = landlock

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,9 +26,9 @@ const (
 type saves struct {
 	keeper  *keeper
 	resumed bool
+	from    *uint64 // the work with which the program started, once that is known
 
 	started  chan struct{} // closed when the program runs
-	start    sync.Once
 	asked    atomic.Bool
 	answered chan int64 // receives the size of each state, once it has ended
 }
@@ -65,7 +64,10 @@ func (r *run) killWhenDone(ctx context.Context, p *process) (stop func() bool) {
 		return context.AfterFunc(ctx, p.kill)
 	}
 	go r.saves.run(ctx, p)
-	return context.AfterFunc(ctx, func() { time.AfterFunc(lastSaveWithin, p.kill) })
+	return context.AfterFunc(ctx, func() {
+		p.hurrySave()
+		time.AfterFunc(lastSaveWithin, p.kill)
+	})
 }
 
 // run asks for checkpoints until the child is gone.
@@ -85,33 +87,30 @@ func (s *saves) run(ctx context.Context, p *process) {
 			}
 			return
 		}
-		began := time.Now()
-		size := s.ask(p)
-		wait = max(min(s.keeper.Every, max(shortestSaveInterval, time.Duration(size)*saveTimePerByte)), share*time.Since(began))
+		size, took := s.ask(p)
+		wait = max(min(s.keeper.Every, max(shortestSaveInterval, time.Duration(size)*saveTimePerByte)), share*took)
 	}
 }
 
-// ask has the program saved, and returns the size of its state.
-func (s *saves) ask(p *process) (size int64) {
-	if !p.beginSave() {
-		return 0
-	}
-	defer p.endSave()
+// ask has the program saved, and returns the size of its state and the time that this took.
+func (s *saves) ask(p *process) (size int64, took time.Duration) {
+	end := p.beginSave()
 	s.asked.Store(true)
 	_ = writeFrame(p.requests, frameSave, newFrame(0)) // if this fails, the child is about to be gone
 	select {
 	case size = <-s.answered:
 	case <-p.done:
 	}
-	return size
+	return size, end()
 }
 
-// The following methods belong to the goroutine that reads the child's replies. begin and suspects accept nil.
+// The following methods belong to the goroutine that reads the child's replies. progress and suspects accept nil.
 
-// begin notes that the program has started.
-func (s *saves) begin() {
-	if s != nil {
-		s.start.Do(func() { close(s.started) })
+// progress takes a sign of life. The first one says that the program has started.
+func (s *saves) progress(p Progress) {
+	if s != nil && s.from == nil {
+		s.from = &p.Work
+		close(s.started)
 	}
 }
 
@@ -137,8 +136,10 @@ func (s *saves) receive(kind frameKind, payload []byte) error {
 
 // suspects reports whether the checkpoint may be to blame for how the program ended. It can have caught a file half
 // written, which a program usually notices as it starts. Reporting that as the result would get an honest host convicted.
-func (s *saves) suspects(exit task.Exit) bool {
-	return s != nil && s.resumed && !s.keeper.renewed && exit != 0 && exit != task.ExitWorkLimit
+// A later failure counts, or programs that succeed with other codes than 0 could never finish after an interruption.
+func (s *saves) suspects(o *Outcome) bool {
+	const soon = uint64(10 * time.Minute) // of CPU time
+	return s != nil && s.resumed && o.Exit != 0 && o.Exit != task.ExitWorkLimit && (s.from == nil || o.Work < *s.from+soon)
 }
 
 // exitDeclined is the exit code with which a resumed program says that its files were saved at a bad moment.

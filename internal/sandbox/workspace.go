@@ -21,6 +21,9 @@ func ShareFile(path string) error {
 	return errors.Join(os.Chmod(path, 0o555), os.Chtimes(path, time.Now(), imagedir.FixedDate()))
 }
 
+// IsShared reports whether ShareFile has prepared a file. Its date then says nothing about its use, and must not change.
+func IsShared(info os.FileInfo) bool { return info.Mode()&0o100 != 0 }
+
 // diskFiles returns the File of each input that has one.
 func (r *Request) diskFiles() (files []string) {
 	for _, in := range r.Inputs {

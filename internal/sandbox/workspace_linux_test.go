@@ -41,6 +41,10 @@ func TestNativeResultsLeaveOutTheRest(t *testing.T) {
 	if o.Log == nil || o.Log.Stderr != "timing\n" {
 		t.Errorf("the log is %+v, want the standard error that was left out", o.Log)
 	}
+	q.Args[2] = "yes | head -c 30000000 >&2; echo end >&2"
+	if o, err := runNative(t, q); err != nil || o.Exit != 0 || !strings.HasSuffix(o.Log.Stderr, "y\nend\n") {
+		t.Errorf("printing a long log: %v, %s", err, o.Exit)
+	}
 	q.Args[2] = "head -c 30000000 /dev/zero >big"
 	if o, err := runNative(t, q); err != nil || o.Exit == 0 {
 		t.Errorf("writing more than the scratch limit: %v, %s", err, o.Exit)
@@ -180,5 +184,15 @@ func TestNativeCheckpointsAreBounded(t *testing.T) {
 		if len(left) > 0 || !strings.Contains(strings.Join(s.told, "\n"), c.told) {
 			t.Errorf("%s: left %v, and told %q", name, left, s.told)
 		}
+	}
+}
+
+func TestNativeExecutablesHaveWorkspacesToo(t *testing.T) {
+	t.Parallel()
+	q := nativeRequest(t, "look")
+	q.Setup = &task.Setup{Workspace: &task.Workspace{Results: []string{"none"}}}
+	o, err := runNative(t, q)
+	if err != nil || o.Exit != 0 || len(o.Outputs) > 0 || o.Log == nil || !strings.Contains(o.Log.Stdout, "SHEAF_CORES=1") {
+		t.Errorf("got %v, %s, %q and the log %+v", err, o.Exit, outputNames(o), o.Log)
 	}
 }

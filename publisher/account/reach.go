@@ -154,7 +154,7 @@ func (r *Reach) obstacles() (lines []string) {
 	add(r.Unable.Client, "needs", "need", upgrade)
 	add(r.Unable.Memory, "offers", "offer", "less than "+quantity.BytesText(r.needs.Memory)+" of memory per task (limits.memory, plus any limits.scratch)")
 	add(r.Unable.Cores, "offers", "offer", fmt.Sprintf("fewer than %d cores (limits.cores)", r.needs.Cores))
-	add(r.Unable.Disk, "lacks", "lack", quantity.BytesText(r.needs.Disk)+" of disk space for the image, or cannot run images")
+	add(r.Unable.Disk, "lacks", "lack", quantity.BytesText(r.needs.Disk)+" of disk space for the image and inputs, or cannot run images")
 	add(r.Unable.Region, "is", "are", "outside the required regions (regions.require)")
 	add(r.Unknown, "has", "have", "not reported to the cluster's current leader yet")
 	return lines

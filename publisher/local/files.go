@@ -2,6 +2,7 @@ package local
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -105,7 +106,7 @@ func (f *Files) Request(ctx context.Context, t *task.Task) (q sandbox.Request, e
 	return q, nil
 }
 
-// pathOf returns the absolute path of a blob that is a file, and otherwise "".
+// pathOf returns the absolute path of a blob that is a file, or "" if it is none or has been replaced since.
 func pathOf(blob io.ReaderAt) string {
 	if path, ok := blob.(closedFile); ok {
 		return string(path)
@@ -114,7 +115,12 @@ func pathOf(blob io.ReaderAt) string {
 	if !ok {
 		return ""
 	}
-	path, _ := filepath.Abs(file.Name())
+	path, err := filepath.Abs(file.Name())
+	opened, err2 := file.Stat()
+	named, err3 := os.Stat(path)
+	if cmp.Or(err, err2, err3) != nil || !os.SameFile(opened, named) {
+		return ""
+	}
 	return path
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
@@ -81,7 +82,7 @@ func (s *store) fetch(ctx context.Context, d task.Digest, limit int64) (io.ReadC
 		return nil, fmt.Errorf("%w (%s)", err, d.Short())
 	}
 	s.offered.Delete(d) // a stream offers files without end
-	if info, err := os.Stat(storePath(d)); err == nil && info.Mode()&0o100 == 0 { // otherwise tasks see its date; see sandbox.ShareFile
+	if info, err := os.Stat(storePath(d)); err == nil && !sandbox.IsShared(info) {
 		userdir.Touch(storePath(d))
 	}
 	return os.Open(storePath(d))

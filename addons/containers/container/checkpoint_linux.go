@@ -23,6 +23,9 @@ import (
 // A checkpoint is the CPU time so far, as eight bytes of nanoseconds, followed by a tar archive of the directories and
 // regular files under /out. Unchanged copies of inputs and of the image's files are left out.
 
+// maxSavedDepth bounds the time that a save takes, which grows with each file's depth.
+const maxSavedDepth = 32
+
 var errNotPaused = errors.New("the program did not pause in time")
 
 // save answers a request for a checkpoint. paused says whether all of the program's threads have stopped.
@@ -43,6 +46,9 @@ func (c *Container) pack(archive *tar.Writer) error {
 	err := fs.WalkDir(c.out.FS(), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || name == "." || !d.IsDir() && !d.Type().IsRegular() {
 			return err
+		}
+		if strings.Count(name, "/") > maxSavedDepth {
+			return fmt.Errorf("directories are nested more than %d deep", maxSavedDepth)
 		}
 		inWork, found := strings.CutPrefix("/out/"+name, image.WorkFolder+"/")
 		if found && c.work[inWork].untouched(imageRoot+"/out/"+name, d) {

@@ -11,15 +11,19 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 )
 
 // AddInput creates the read-only file /in/path, and calls write to fill it. The path must have passed task.CheckPath.
 func (c *Container) AddInput(path string, write func(io.Writer) (int64, error)) error {
 	mode := os.FileMode(0o444)
-	if c.image != nil {
+	if c.image != nil || c.Workspace != nil {
 		mode = 0o555 // the command may be a script among the inputs
 	}
 	err := c.writeFile("in/"+path, mode, write)
+	if err == nil && (c.image.IsVersion2() || c.Workspace != nil) { // a copy looks like a mounted file
+		err = c.root.Chtimes("in/"+path, imagedir.FixedDate(), imagedir.FixedDate())
+	}
 	switch {
 	case err != nil || c.image == nil:
 	case c.image.IsVersion2():

@@ -26,7 +26,7 @@ func (c *Container) describeMachine() error {
 		times += fmt.Sprintf("cpu%d 0 0 0 0 0 0 0 0 0 0\n", n)
 	}
 	possible, err := os.ReadFile("/" + processors + "possible") // allocators size their per-CPU tables by it
-	if err != nil {
+	if err != nil || c.image == nil {                           // an executable has no other way to count CPUs
 		possible = []byte(online)
 	}
 	moreMemory := ""

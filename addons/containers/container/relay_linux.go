@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // relay copies the standard output and error of an image's programs to files. The programs get pipes, as in any
@@ -19,7 +21,7 @@ type relay struct {
 }
 
 // to returns a pipe that is copied to file, and sets r.over if more than most bytes arrive.
-func (r *relay) to(file *os.File, most uint64) (*os.File, error) {
+func (r *relay) to(file io.Writer, most uint64) (*os.File, error) {
 	from, w, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -40,4 +42,24 @@ func (r *relay) handOver() (err error) {
 		err = errors.Join(err, pipe.Close())
 	}
 	return err
+}
+
+// logFile keeps only the end of a stream that is not a result, so that a long task may print without limit.
+type logFile struct {
+	file *os.File // opened for appending
+	size int
+}
+
+func (l *logFile) Write(b []byte) (int, error) {
+	const kept, most = 2 * task.MaxLogStream, 16 * task.MaxLogStream
+	if l.size += len(b); l.size <= most {
+		return l.file.Write(b)
+	}
+	end := append(tail(l.file, make([]byte, kept)), b...)
+	l.size = len(end)
+	err := l.file.Truncate(0)
+	if err == nil {
+		_, err = l.file.Write(end)
+	}
+	return len(b), err
 }

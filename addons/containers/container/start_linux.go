@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"os/exec"
 	"slices"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/containers/locks"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // The launcher reads its settings from these environment variables. Lists are numbered, so the program's name is in
@@ -127,15 +129,16 @@ func (c *Container) launcherCommand(status *os.File) (cmd *exec.Cmd, err error) 
 	if c.Workspace != nil {
 		cores = c.cores()
 	}
-	stdout, stderr := c.stdout, c.stderr
 	if m := c.image; m != nil {
 		arguments, fileSize, dir = c.Args, max(fileSize, c.Limits.Memory), m.Begins()
-		if stdout, err = c.relay.to(stdout, c.Limits.Output); err == nil {
-			stderr, err = c.relay.to(stderr, c.Limits.Output)
-		}
-		if err != nil {
-			return nil, err
-		}
+	}
+	stdout, err := c.connect(task.OutputStdout)
+	if err != nil {
+		return nil, err
+	}
+	stderr, err := c.connect(task.OutputStderr)
+	if err != nil {
+		return nil, err
 	}
 	cmd = &exec.Cmd{Path: "/proc/self/exe", Args: os.Args, Stdin: c.stdin, Stdout: stdout, ExtraFiles: []*os.File{status, stderr}}
 	cmd.Env = slices.Concat([]string{
@@ -143,6 +146,18 @@ func (c *Container) launcherCommand(status *os.File) (cmd *exec.Cmd, err error) 
 		fmt.Sprint(memoryVariable, "=", c.Limits.Memory), fmt.Sprint(fileSizeVariable, "=", fileSize), fmt.Sprint(coresVariable, "=", cores),
 	}, numbered(argumentVariable, arguments), numbered(environmentVariable, c.variables()))
 	return cmd, nil
+}
+
+// connect returns what the program gets as one of its output streams.
+func (c *Container) connect(stream string) (*os.File, error) {
+	switch file := c.streams()[stream]; {
+	case !c.space.Counts(stream):
+		return c.relay.to(&logFile{file: file}, math.MaxInt64-1)
+	case c.image != nil:
+		return c.relay.to(file, c.Limits.Output)
+	default:
+		return file, nil
+	}
 }
 
 func numbered(name string, list []string) (variables []string) {

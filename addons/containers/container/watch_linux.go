@@ -26,6 +26,7 @@ func (p *program) supervise() (child.Result, error) {
 	if err := filters.Supervisor(p.cmd.Process.Pid, p.image != nil, p.locks != nil).Install(); err != nil {
 		return child.Result{}, unsupported("%w", err)
 	}
+	p.report(0)
 	if err := p.parent.Started(int(p.Landlock)); err != nil {
 		return child.Result{}, err
 	}
@@ -52,6 +53,7 @@ func (p *program) watch() (child.Result, error) {
 			if !begun {
 				return child.Result{}, child.ErrNotStarted
 			}
+			p.relay.done.Wait()
 			spent := p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime() - time.Duration(p.Spent)
 			return p.result(max(most, uint64(max(0, spent))))
 		case <-p.parent.Saves:

@@ -6,18 +6,14 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
-	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
 )
 
 // homeCopies is how many bytes are copied into the home directory. It is in /tmp, so they count towards the task's memory.
 const homeCopies = 4 << 20
 
-// mirrorInput gives an input its fixed date, and a place in the working directory.
+// mirrorInput gives an input a place in the working directory.
 func (c *Container) mirrorInput(name string) error {
 	source := "in/" + name
-	if err := c.root.Chtimes(source, imagedir.FixedDate(), imagedir.FixedDate()); err != nil {
-		return err
-	}
 	info, err := c.root.Lstat(source)
 	c.work[name] = &mirrored{source: source, info: info}
 	c.work.addDir(path.Dir(name))

@@ -128,7 +128,7 @@ func Judge(plan *publisher.Plan, samples, reductions []*Sample) *Report {
 		}
 	}
 	slices.Sort(f.Advice)
-	f.measure(spec.Limits)
+	f.measure(spec)
 	f.estimate(spec)
 	f.findProblems(spec)
 	f.Fit, f.Errors = len(f.Problems) == 0, len(WithErrors(all))
@@ -162,7 +162,8 @@ func (s *Sample) summary() Tried {
 }
 
 // measure records what the sampled tasks used. Tasks without an outcome are skipped.
-func (f *Report) measure(l task.Limits) {
+func (f *Report) measure(spec *task.JobSpec) {
+	l := spec.Limits
 	var (
 		work    []Work
 		seconds []Seconds
@@ -175,7 +176,7 @@ func (f *Report) measure(l task.Limits) {
 		if r == nil {
 			continue
 		}
-		work, seconds, output = append(work, Work(t.Work)), append(seconds, t.Seconds), append(output, Bytes(r.Outputs.Size()))
+		work, seconds, output = append(work, Work(t.Work)), append(seconds, t.Seconds/Seconds(spec.Setup.Cores())), append(output, Bytes(r.Outputs.Size()))
 		if t.MemoryMB != nil {
 			memory = append(memory, *t.MemoryMB)
 		}
@@ -186,9 +187,9 @@ func (f *Report) measure(l task.Limits) {
 	f.Work = spreadOf(work, Work(l.Work))
 	f.Seconds = spreadOf(seconds, Seconds(l.Wall)/1000)
 	f.Output = spreadOf(output, Bytes(l.Output))
-	v.MemoryMB, v.TaskBytes = ToMiB(l.Memory), int64(f.Output.Most)
+	v.MemoryMB, v.TaskBytes = ToMiB(spec.MemoryOf(0)), int64(f.Output.Most)
 	if memory != nil {
-		f.MemoryMB = new(spreadOf(memory, v.MemoryMB))
+		f.MemoryMB = new(spreadOf(memory, ToMiB(l.Memory)))
 	}
 }
 

@@ -199,7 +199,7 @@ func (r *localRun) job(job *local.Job) (err error) {
 	if r.tasks, err = job.Table(ctx, r.Reader); err != nil {
 		return err
 	}
-	err = r.compute(job, terminal.Plural(tasks, "task"), min(r.Cores, tasks))
+	err = r.compute(job, terminal.Plural(tasks, "task"), min(r.Cores, tasks*job.Spec.Setup.Cores()))
 	status := job.Status()
 	if err != nil {
 		if status.Done > 0 {
@@ -257,7 +257,7 @@ func (r *localRun) tell(job *local.Job) {
 	if job.Reused > 0 {
 		r.Say("%s came from an earlier run.", terminal.Plural(job.Reused, "result"))
 	}
-	stopped := 0
+	stopped, logs := 0, false
 	for level, results := range job.Results {
 		for i, result := range results {
 			for _, retry := range job.Retries() {
@@ -265,9 +265,10 @@ func (r *localRun) tell(job *local.Job) {
 					result = retry.Results[0][row.Task]
 				}
 			}
-			if result.Unchecked != nil {
+			if result.Unchecked != nil && (result.Exit.Trap() || result.Exit == task.ExitFailed) {
 				stopped++
 			}
+			logs = logs || result.Unchecked != nil
 			r.files = r.files || r.Out == "" && slices.ContainsFunc(result.Outputs, isFile)
 			var row table.Row
 			if result.Exit == 0 || r.failed || job.Spec.Packed() || result.ReadRow(&row, r.Reader) != nil {
@@ -292,6 +293,8 @@ func (r *localRun) tell(job *local.Job) {
 	case r.Out != "" && stopped > 0:
 		r.Say("The results are in %s. Stopped tasks (%d) have no outputs; their logs and any rejected files are in %s.",
 			r.Out, stopped, filepath.Join(r.Out, publisher.UncheckedName))
+	case r.Out != "" && logs:
+		r.Say("The results are in %s, and the tasks' logs are in %s.", r.Out, filepath.Join(r.Out, publisher.UncheckedName))
 	case r.Out != "":
 		r.Say("All outputs are in %s.", r.Out)
 	case r.files && r.steps[0].Gather == "":
