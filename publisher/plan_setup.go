@@ -35,9 +35,9 @@ func (pl *planner) planSetup(ctx context.Context, p *Plan, archive string, large
 	dirs, warnings := pl.outputDirs(ctx, script, inputs)
 	p.Spec.Setup, p.optionalSetup = pl.setup(script.TaskEnv(ctx, inputs), dirs, archive, largeInputs), named == nil
 	p.Warnings = slices.Concat(p.Warnings, secretWarnings(pl.Env), warnings, script.SetupWarnings(ctx, &p.Spec))
-	if w := pl.Workspace; w.Checkpoint && len(w.Results) == 0 {
-		p.Warnings = append(p.Warnings, "Without results, everything that a task prints counts, but an interrupted task loses what it has printed. "+
-			"Name the files that count with results, or volunteers may disagree.")
+	if w := pl.Workspace; w.Checkpoint && (w.Counts(task.OutputStdout) || w.Counts(task.OutputStderr)) {
+		p.Warnings = append(p.Warnings, "What a task prints counts as its result, but an interrupted task loses what it had printed. "+
+			"Unless the program prints only at its end, write to files instead, and list just those under results.")
 	}
 	return nil
 }

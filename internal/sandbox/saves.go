@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"os"
 	"cmp"
 	"context"
 	"errors"
@@ -26,6 +27,7 @@ const (
 type saves struct {
 	keeper  *keeper
 	resumed bool
+	renewed bool // the child has sent a part of a newer state
 	from    *uint64 // the work with which the program started, once that is known
 
 	started  chan struct{} // closed when the program runs
@@ -50,6 +52,9 @@ func (r run) resumeNative(ctx context.Context, memory uint64) (o Outcome, err er
 	r.saves = &saves{keeper: k, resumed: r.saved != nil, started: make(chan struct{}), answered: make(chan int64, 1)}
 	if o, err = r.runChild(ctx, memory); !errors.Is(err, ErrCheckpoint) {
 		return o, err
+	}
+	if r.saves.renewed { // newer states descend from the suspect, and have replaced the older ones
+		_ = os.Remove(k.Path + PreviousSuffix)
 	}
 	if err := k.refuse(err); err != nil {
 		return o, err
@@ -125,6 +130,7 @@ func (s *saves) receive(kind frameKind, payload []byte) error {
 		k.started = false
 		k.drop()
 	default:
+		s.renewed = true
 		k.take(payload)
 	}
 	if !k.started {

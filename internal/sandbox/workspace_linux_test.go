@@ -167,6 +167,24 @@ func TestNativeCheckpointThatBreaksTheProgramIsNoResult(t *testing.T) {
 	s.interrupt(0.2, false) // exit 1 would be an outcome
 }
 
+// Its newer checkpoints descend from the bad one, so they must go too.
+func TestNativeProgramThatFailsLongAfterResumingStartsOver(t *testing.T) {
+	t.Parallel()
+	s := newSavedTask(t, `test -e count && sleep 1 && exit 1; `+counting(2))
+	s.interrupt(0.1, false)
+	s.q.Checkpoint.First, s.q.Checkpoint.Every = time.Millisecond, time.Millisecond
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	s.q.Checkpoint.Tell = func(text string) {
+		if strings.Contains(text, "from scratch") {
+			stop()
+		}
+	}
+	if _, err := nativeRunner(t).Run(ctx, s.q, nil); !errors.Is(err, context.Canceled) {
+		t.Errorf("it never started over: %v", err)
+	}
+}
+
 func TestNativeCheckpointsAreBounded(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -180,7 +180,10 @@ func (m *Import) review() {
 	m.resumes = m.linked && (len(steps) != 1 || steps[0].has("checkpoint_filename")) && !slices.ContainsFunc(steps, func(step *element) bool {
 		return !step.has("checkpoint_filename") && slices.Contains(m.results, literal.Replace(step.text("stdout_filename")))
 	})
-	if m.linked && !m.resumes {
+	if m.resumes && slices.Contains(m.results, task.OutputStdout) {
+		m.resumes = false
+		m.note("An interrupted task starts again, because its only result is what it prints. To resume it, name its output files in the output template.")
+	} else if m.linked && !m.resumes {
 		m.note("An interrupted task starts again, because job.xml has a task without <checkpoint_filename>. If its program can resume, add checkpoint: files.")
 	}
 	m.note("BOINC lets a job exceed rsc_memory_bound, but Sheaf enforces the limit. If tasks run out of memory, raise limits.memory.")
