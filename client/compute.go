@@ -125,6 +125,12 @@ func (c *computation) request() sandbox.Request {
 	q := sandbox.ForTask(&c.attempt.Task, nil)
 	q.Stored = c.bundle.program.content()
 	q.Checkpoint, q.Hold = c.saved.of(c.attempt, c.cfg.Logger), c.hold
+	q.Checkpoint.Kept = func() { c.gauge.unsaved.Store(false) }
+	q.Checkpoint.Lost = func(text string) {
+		if !c.gauge.unsaved.Swap(true) { // a task may fail to save every few seconds
+			c.cfg.Logger.Warn("a task "+text, "project", c.attempt.Version.Project, "attempt", c.attempt.ID)
+		}
+	}
 	q.Checkpoint.Passed = c.states.of(c.attempt.ID)
 	room, renewFarewell := q.Checkpoint.Room, sync.OnceFunc(c.nudge) // a tab that closes from now on keeps this task
 	q.Checkpoint.Room = func(size int64) bool {
@@ -308,8 +314,9 @@ type held struct {
 
 // gauge is how far a running task has come. The task's goroutine writes it.
 type gauge struct {
-	latest atomic.Value              // a sandbox.Progress
-	began  atomic.Pointer[time.Time] // when the program had been compiled and started; nil until then
+	latest  atomic.Value              // a sandbox.Progress
+	began   atomic.Pointer[time.Time] // when the program had been compiled and started; nil until then
+	unsaved atomic.Bool               // its latest checkpoint is unusable, or could not be written
 
 	saved bool                      // it goes on from a state
 	from  atomic.Pointer[plan.Mark] // how far the state was; nil: not known yet

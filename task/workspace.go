@@ -69,12 +69,19 @@ func (s *Setup) MemoryLimit() uint64 {
 
 // Counts reports whether an output is part of the result. name is as in an OutputList.
 func (w Workspace) Counts(name string) bool {
-	return len(w.Results) == 0 || slices.ContainsFunc(w.Results, func(pattern string) bool { return MatchResult(pattern, name) })
+	return len(w.Results) == 0 || slices.ContainsFunc(w.Results, func(pattern string) bool { return matchResult(pattern, name) })
 }
 
-// MatchResult reports whether a pattern of Workspace.Results names an output, or a directory that contains it. Streams
+// Unmatched returns the patterns of Results that name none of some outputs.
+func (w Workspace) Unmatched(outputs OutputList) []string {
+	return slices.DeleteFunc(slices.Clone(w.Results), func(pattern string) bool {
+		return slices.ContainsFunc(outputs, func(f OutputFile) bool { return matchResult(pattern, f.Name) })
+	})
+}
+
+// matchResult reports whether a pattern of Workspace.Results names an output, or a directory that contains it. Streams
 // match only their own names.
-func MatchResult(pattern, name string) bool {
+func matchResult(pattern, name string) bool {
 	file, isFile := strings.CutPrefix(name, OutputDir)
 	if !isFile {
 		return pattern == name

@@ -139,12 +139,11 @@ func (c *stopCommand) Run(a *app) error {
 	return nil
 }
 
-// sayLost tells the owner what a stop has cost, given the status just before it. Tasks that have only just started
-// are left out, since a native one may still be saved as it stops.
+// sayLost tells the owner what a stop has cost, given the status just before it.
 func sayLost(a *app, s control.Status) {
 	tasks, work := 0, time.Duration(0)
 	for _, t := range s.Tasks {
-		if t.Seconds >= 20 && !t.Resumable {
+		if t.Seconds >= 1 && !t.Resumable {
 			tasks, work = tasks+1, work+time.Duration(t.Seconds)*time.Second
 		}
 	}

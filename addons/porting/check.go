@@ -137,6 +137,9 @@ func showNativeRuns(a *app, f *trial.Report) {
 	if f.Plan.Spec.Compare != nil {
 		same, classes = "Equal in every run, according to the job's comparison program", ""
 	}
+	if slices.ContainsFunc(f.Samples, func(s *trial.Sample) bool { return s.Runs[len(s.Runs)-1].Restarted }) {
+		same += ", also after an interruption"
+	}
 	if f.Plan.Environment != nil {
 		a.Item("results", "%s, on this machine. The environment fixes the clock, random seeds and the libraries' choice of CPU code, but not the order of threads.", same)
 		a.Item("native", "%s Their CPUs must support AVX2.", nativeNeeds)

@@ -57,6 +57,9 @@ type Checkpoint struct {
 
 	// Tell gets a sentence when a program goes on from the file, or when the file is of no use.
 	Tell func(text string)
+
+	// Lost, where it is not nil, takes the place of Tell when a state is unusable or cannot be saved.
+	Lost func(text string)
 }
 
 // PreviousSuffix follows Checkpoint.Path in the name of the previous state.
@@ -99,6 +102,9 @@ func newKeeper(q *Request) *keeper {
 	k.Every = cmp.Or(k.Every, time.Minute)
 	if k.Tell == nil {
 		k.Tell = func(string) {}
+	}
+	if k.Lost == nil {
+		k.Lost = k.Tell
 	}
 	return k
 }
@@ -170,7 +176,7 @@ func (k *keeper) refuse(why error) error {
 	if k.files && fsutil.Exists(k.Path+PreviousSuffix) {
 		next = "is going back to its previous checkpoint"
 	}
-	k.Tell(fmt.Sprintf("%s, because its checkpoint is unusable: %s", next, errors.Join(why, os.Remove(k.Path))))
+	k.Lost(fmt.Sprintf("%s, because its checkpoint is unusable: %s", next, errors.Join(why, os.Remove(k.Path))))
 	return nil
 }
 
@@ -225,7 +231,7 @@ func (k *keeper) take(block []byte) {
 		err = k.complete()
 	}
 	if err != nil {
-		k.Tell(fmt.Sprintf("could not save a new checkpoint: %s", err))
+		k.Lost(fmt.Sprintf("could not save a new checkpoint: %s", err))
 		k.drop()
 	}
 }
@@ -260,7 +266,7 @@ func (k *keeper) add(parts ...[]byte) error {
 	for _, b := range parts {
 		k.size += int64(len(b))
 		if k.size > maxCheckpoint || k.Room != nil && !k.Room(k.size) {
-			return fmt.Errorf("not enough space for %d bytes", k.size)
+			return fmt.Errorf("not enough space for %d bytes or more", k.size)
 		}
 		_, _ = k.hash.Write(b) // a hash never fails
 		if _, err := k.next.Write(b); err != nil {

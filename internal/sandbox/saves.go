@@ -1,11 +1,11 @@
 package sandbox
 
 import (
-	"os"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -27,7 +27,7 @@ const (
 type saves struct {
 	keeper  *keeper
 	resumed bool
-	renewed bool // the child has sent a part of a newer state
+	renewed bool    // the child has sent a part of a newer state
 	from    *uint64 // the work with which the program started, once that is known
 
 	started  chan struct{} // closed when the program runs
@@ -126,7 +126,7 @@ func (s *saves) receive(kind frameKind, payload []byte) error {
 	case !s.asked.Load():
 		return errUnasked
 	case kind == frameUnsaved:
-		k.Tell("could not save a new checkpoint: " + task.CleanText(string(payload)))
+		k.Lost("could not save a new checkpoint: " + task.CleanText(string(payload)))
 		k.started = false
 		k.drop()
 	default:

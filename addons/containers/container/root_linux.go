@@ -69,7 +69,7 @@ func (c *Container) finishRoot() (err error) {
 // outRoom returns how many bytes and inodes the program may use under /out.
 func (c *Container) outRoom() (size uint64, nodes int) {
 	scratch := c.space.Scratch
-	return c.Limits.Output + scratch + fileSlack + c.work.size(), outputNodes + int(min(scratch/(16<<10), scratchFiles))
+	return c.Limits.Output + scratch + fileSlack + c.work.size(), outputNodes + int(min(scratch/copyBlock, scratchFiles))
 }
 
 // makeDirs creates the task's directories under /out. Version 1 of images also gets them in its working directory, except

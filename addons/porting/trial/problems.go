@@ -19,8 +19,8 @@ import (
 // intended, so it is a problem only if every sampled task has one.
 func (f *Report) findProblems(spec *task.JobSpec) {
 	f.Problems.add(limits{spec.Limits, "limits"}.problems(f.Samples)...)
-	f.Problems.add(unmatchedResults(spec.Setup.Space().Results, f.Samples)...)
-	f.adviseOnResuming()
+	f.Problems.add(unmatchedResults(spec.Setup.Space(), f.Samples)...)
+	f.adviseOnWorkspace(spec.Setup.Space())
 	if r := spec.Reduce; r != nil {
 		if reads, most := Bytes(r.FanIn)*f.Output.Most, Bytes(sandbox.MaxInputBytes); reads > most {
 			f.Problems.addf("The reduction: the outputs of %d tasks total %s, but one task can read at most %s. Lower reduce.fan_in, or write less output.", r.FanIn, reads, most)

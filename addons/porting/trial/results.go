@@ -40,7 +40,7 @@ func suggestResults(a, b task.OutputList) string {
 }
 
 // unmatchedResults returns a problem for each pattern of results that names no output of any successful sample.
-func unmatchedResults(patterns []string, samples []*Sample) (list Remarks) {
+func unmatchedResults(w task.Workspace, samples []*Sample) (list Remarks) {
 	var outputs task.OutputList
 	finished := false
 	for _, s := range samples {
@@ -48,8 +48,8 @@ func unmatchedResults(patterns []string, samples []*Sample) (list Remarks) {
 			outputs, finished = append(outputs, r.Outputs...), finished || r.Exit == 0
 		}
 	}
-	for _, pattern := range patterns {
-		if finished && !slices.ContainsFunc(outputs, func(f task.OutputFile) bool { return task.MatchResult(pattern, f.Name) }) {
+	for _, pattern := range w.Unmatched(outputs) {
+		if finished {
 			list.addf("results: %q matches nothing that the sampled tasks wrote. Correct it or remove it; "+
 				"to see all their files, remove the key and use sheaf job run.", pattern)
 		}
@@ -57,11 +57,15 @@ func unmatchedResults(patterns []string, samples []*Sample) (list Remarks) {
 	return list
 }
 
-// adviseOnResuming points out a native program that seems to ignore its saved files. It was interrupted about halfway.
-func (f *Report) adviseOnResuming() {
+// adviseOnWorkspace points out a native program that reports no progress, or that seems to ignore its saved files. It was
+// interrupted about halfway.
+func (f *Report) adviseOnWorkspace(w task.Workspace) {
 	const measurable = 2e9 // nanoseconds
 	for _, s := range f.Samples {
 		first, last := s.First(), &s.Runs[len(s.Runs)-1]
+		if w.Progress != "" && first != nil && first.took > measurable && !first.progressed {
+			f.Advice.add(fmt.Sprintf("progress: the file %q never ended with a number above 0 and up to 1, such as 0.25, so volunteers will see no progress.", w.Progress))
+		}
 		if last.Native && last.Restarted && last.Err == nil && first.Work > measurable && last.Work > first.Work+first.Work*2/5 {
 			f.Advice.add("After an interruption, the program repeated most of its work. Make sure that it writes checkpoints " +
 				"well within a task's length, and that the same command continues from them.")

@@ -95,7 +95,8 @@ type Run struct {
 	Equal   bool
 	Differs string
 
-	took time.Duration // from its start to its end
+	took       time.Duration // from its start to its end
+	progressed bool          // it reported how far it was
 }
 
 // On names what ran the program.
@@ -226,7 +227,8 @@ func (t *trial) runOnce(ctx context.Context, s *Sample, run *Run) error {
 	runner := t.Runner
 	runner.Engine = run.Engine
 	began := time.Now()
-	run.Outcome, run.Err = runner.Run(ctx, q, func(sandbox.Progress) {
+	run.Outcome, run.Err = runner.Run(ctx, q, func(p sandbox.Progress) {
+		run.progressed = run.progressed || p.Done > 0
 		alive := Progress{}
 		if run.Engine != sandbox.EngineInterpreter {
 			alive = Progress{Running: time.Since(began), Level: s.Level, Task: s.Index}

@@ -257,7 +257,7 @@ func (r *localRun) tell(job *local.Job) {
 	if job.Reused > 0 {
 		r.Say("%s came from an earlier run.", terminal.Plural(job.Reused, "result"))
 	}
-	stopped, logs := 0, false
+	stopped, logs, missing := 0, false, job.Spec.Setup.Space()
 	for level, results := range job.Results {
 		for i, result := range results {
 			for _, retry := range job.Retries() {
@@ -268,6 +268,7 @@ func (r *localRun) tell(job *local.Job) {
 			if result.Unchecked != nil && (result.Exit.Trap() || result.Exit == task.ExitFailed) {
 				stopped++
 			}
+			missing.Results = missing.Unmatched(result.Outputs)
 			logs = logs || result.Unchecked != nil
 			r.files = r.files || r.Out == "" && slices.ContainsFunc(result.Outputs, isFile)
 			var row table.Row
@@ -283,6 +284,9 @@ func (r *localRun) tell(job *local.Job) {
 		}
 	}
 	r.failed = r.failed || r.tasks.Count(table.Failed) > 0
+	if len(missing.Results) > 0 && !r.failed {
+		r.a.Warn("no task wrote anything that matches these results: %q. Paths are relative to the working directory.", missing.Results)
+	}
 	if last := len(job.Results) - 1; last > 0 && job.Results[last][0].Exit == 0 {
 		const most = 4 << 10
 		if b, _ := io.ReadAll(io.LimitReader(job.Results[last][0].Open(task.OutputStdout), most+1)); len(b) > 0 {
