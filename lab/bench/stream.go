@@ -33,6 +33,7 @@ type benchStreamCommand struct {
 	Hosts        int           `help:"Number of simulated hosts. Every tenth is ten times slower." default:"1000"`
 	Task         time.Duration `help:"How long a task takes on a fast host." default:"4s"`
 	Jobs         int           `help:"Number of jobs that the stream may have at a time." default:"250"`
+	NewHosts     bool          `help:"Start with hosts that have never returned a result. The cluster reassigns their tasks sooner."`
 	Only         string        `help:"Time only the stream, or only the rounds." enum:"stream,rounds," default:""`
 }
 
@@ -68,6 +69,7 @@ const (
 
 	stepJob    = "project: trajectories\nprogram: count.wasm\ncheck: {replicate: 2}\n"
 	streamKeys = "args: [\"{trajectory}\", \"{step}\"]\ninputs: [{path: state, column: start}]\n"
+	warmUpJob  = "project: trajectories\nprogram: count.wasm\ncheck: {replicate: 1}\nsplit: {range: {to: %d, step: 1}}\n"
 	stepRounds = "split: {range: {to: %d, step: 1}}\nrounds: %d\n"
 )
 
@@ -123,6 +125,11 @@ func (c *benchStreamCommand) time(a *terminal.Terminal, name, keys string, work 
 		defer h.remote.Close()
 		hosts = append(hosts, h)
 	}
+	if !c.NewHosts {
+		if err := returnOneResult(ctx, f, hosts); err != nil {
+			return nil, err
+		}
+	}
 	for _, h := range hosts {
 		g.Go(func() error { return h.run(ctx, &results) })
 	}
@@ -141,8 +148,36 @@ func (c *benchStreamCommand) time(a *terminal.Terminal, name, keys string, work 
 	}
 	view, err := f.View(f.Coordinators[0].URL)
 	t.Results, t.Jobs = results.Load(), view.Jobs.Done
+	if !c.NewHosts {
+		t.Jobs--
+	}
 	a.Say("  %.1f s, with %d results in %s", t.Seconds, t.Results, terminal.Plural(t.Jobs, "job"))
 	return &t, err
+}
+
+// returnOneResult lets each host return one result, as the hosts of a standing fleet have.
+func returnOneResult(ctx context.Context, f *processes.Cluster, hosts []*sleeper) error {
+	if err := os.WriteFile(filepath.Join(f.Dir, "first.yaml"), fmt.Appendf(nil, warmUpJob, len(hosts)), 0o644); err != nil {
+		return err
+	}
+	if _, err := f.SubmitJob(ctx, "first.yaml", filepath.Join(f.Dir, "publisher.key")); err != nil {
+		return err
+	}
+	for _, h := range hosts {
+		x := protocol.Exchange{AllowAll: true, Facts: sleeperFacts, Want: 1}
+		reply, err := h.request(ctx, protocol.PurposeExchange, x)
+		if err != nil {
+			return err
+		}
+		if len(reply.Exchange.Attempts) == 0 {
+			return fmt.Errorf("a host got no first task. %s", reply.Exchange.Reason.Sentence())
+		}
+		x.Want, x.Reports = 0, []protocol.Report{h.report(&reply.Exchange.Attempts[0])}
+		if _, err := h.request(ctx, protocol.PurposeExchange, x); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c *benchStreamCommand) stream(ctx context.Context, f *processes.Cluster) error {
