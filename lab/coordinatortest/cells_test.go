@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -151,6 +153,25 @@ func TestInputColumnsAreChecked(t *testing.T) {
 		work(t, c, running, []*coordinatortest.Host{h}, nil)
 		wantRefused(t, p, withCells(t, p, cellOf(named.Name, []byte("another file"))), "no final result of that task has this file")
 		p.Submit(withCells(t, p, named))
+	})
+}
+
+func TestCopiedResultsCountAgainstTheQuota(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var spare atomic.Int64
+		spare.Store(1 << 30)
+		c := coordinatortest.NewOf(t, 1, func(p *coordinator.Parts) { p.Uploads.Spare = func() (int64, error) { return spare.Load(), nil } })
+		defer c.Stop()
+		p, output := c.NewPublisher(1, program(t)), strings.Repeat("x", 900<<10)
+		first := p.Submit(spec(t, 1, 1))
+		work(t, c, first, []*coordinatortest.Host{c.NewHost(1, func(*task.Task) (task.Exit, map[string]string) {
+			return 0, map[string]string{task.OutputStdout: output}
+		})}, nil)
+		second := withCells(t, p, cellOf(fmt.Sprintf("sheaf:%s/0/stdout", first), []byte(output)))
+		spare.Store(1 << 20)
+		wantRefused(t, p, second, "guest quota")
+		spare.Store(1 << 30)
+		p.Submit(second)
 	})
 }
 
