@@ -23,8 +23,15 @@ func TestWorkspaceCountsResults(t *testing.T) {
 
 func TestWorkspaceIsChecked(t *testing.T) {
 	for _, w := range []task.Workspace{
-		{Results: []string{"../a"}}, {Results: []string{"/a"}}, {Results: []string{"["}}, {Results: []string{"**/a"}}, {Results: []string{""}},
-		{Results: make([]string, task.MaxResults+1)}, {Progress: "../p"}, {Cores: task.MaxCores + 1}, {Scratch: task.MaxNativeMemory + 1},
+		{Results: []string{"../a"}},
+		{Results: []string{"/a"}},
+		{Results: []string{"["}},
+		{Results: []string{"**/a"}},
+		{Results: []string{""}},
+		{Results: make([]string, task.MaxResults+1)},
+		{Progress: "../p"},
+		{Cores: task.MaxCores + 1},
+		{Scratch: task.MaxNativeMemory + 1},
 	} {
 		if (&task.Setup{Workspace: &w}).Check() == nil {
 			t.Errorf("%+v passes", w)
