@@ -92,6 +92,7 @@ var variables = map[string]string{
 	"SHEAF_KERNELS":        "The CPU code for matrix products, such as avx2. The default is the fastest code that the CPU supports.",
 	"SHEAF_NODE_NAME":      "The name of the physical machine, for a client in a container. Clusters see only a hash of it.",
 	"SHEAF_PARENT":         "In the env of a job with an image: the inputs that a command may also reach as ../NAME, separated by colons.",
+	"SHEAF_CORES":          "In a native task with limits.cores or another key for long tasks: its number of cores.",
 	"SHEAF_POOLS":          "In the env of a job with requirements: concurrent lets all workers of a process pool take items at once.",
 	"SHEAF_PROGRAM":        "The sheaf executable that the Python package runs.",
 	"SHEAF_PYTHON":         "The path of python.wasm, the runtime for scripts.",
