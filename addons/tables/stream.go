@@ -16,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -41,13 +42,18 @@ type batch struct {
 	Name   string     `json:"name"` // of the job; no other job of the account has it
 	Rows   [][]string `json:"rows"`
 	Again  bool       `json:"again"` // an earlier command may have submitted it
+	Check  bool       `json:"check"` // only find out whether the rows are invalid
 }
 
 type outcome struct {
 	Number  uint32      `json:"number"`
 	Rows    []table.Row `json:"rows"`
 	Failure string      `json:"failure,omitempty"` // why the job has no results that may be used
+	Invalid bool        `json:"invalid,omitempty"` // the rows cannot form a job, so nothing was submitted
 }
+
+// invalidRows is an error in a batch's own values, which would recur if the batch were sent again.
+type invalidRows struct{ error }
 
 const (
 	maxStreamJobs  = 4096
@@ -158,18 +164,23 @@ func (s *stream) prepare() error {
 func (s *stream) run(ctx context.Context, b batch) (outcome, error) {
 	dir, reader := filepath.Join(s.Dir, fmt.Sprint(b.Number)), table.Reader{Stdout: true}
 	t, m, err := publisher.ReadTable(dir, reader)
-	if err == nil && m.Complete() && !m.Refuted && m.Errata == nil {
+	switch {
+	case b.Check:
+		_, err = s.planOf(ctx, b)
+	case err == nil && m.Complete() && !m.Refuted && m.Errata == nil:
 		return outcome{Number: b.Number, Rows: t.Rows}, nil
-	}
-	if s.Cores > 0 {
+	case s.Cores > 0:
 		err = s.runHere(ctx, b, dir)
-	} else {
+	default:
 		err = s.runOnCluster(ctx, b, dir)
+	}
+	if errors.As(err, new(invalidRows)) {
+		return outcome{Number: b.Number, Failure: err.Error(), Invalid: true}, nil
 	}
 	if code := publisher.CodeOf(err); code == publisher.CodeCancelled || code == publisher.CodeForgotten || errors.Is(err, publisher.ErrWrongResults) {
 		return outcome{Number: b.Number, Failure: err.Error()}, nil
 	}
-	if err == nil {
+	if err == nil && !b.Check {
 		t, _, err = publisher.ReadTable(dir, reader)
 	}
 	return outcome{Number: b.Number, Rows: t.Rows}, err
@@ -177,12 +188,18 @@ func (s *stream) run(ctx context.Context, b batch) (outcome, error) {
 
 func (s *stream) planOf(ctx context.Context, b batch) (*publisher.Plan, error) {
 	plan, err := s.plan.WithRows(ctx, b.Rows, s.cells)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		plan.Spec.Name = b.Name
+		plan.Spec.Seed ^= uint64(b.Number) << 32 // or the first tasks of all jobs would draw the same random numbers
+		err = plan.Spec.Validate()
 	}
-	plan.Spec.Name = b.Name
-	plan.Spec.Seed ^= uint64(b.Number) << 32 // or the first tasks of all jobs would draw the same random numbers
-	return plan, plan.Spec.Validate()
+	switch publisher.CodeOf(err) {
+	case publisher.CodeFailed, publisher.CodeNotFound, publisher.CodeForgotten: // the other codes are about the cluster
+		if ctx.Err() == nil && !errors.Is(err, remote.ErrMalformed) {
+			err = invalidRows{err}
+		}
+	}
+	return plan, err
 }
 
 func (s *stream) runHere(ctx context.Context, b batch, dir string) error {

@@ -112,7 +112,7 @@ class Command:
     def __init__(
         self, *args: str, before_note: Callable[[str], None] | None = None, follows: bool = True, fed: bool = False
     ) -> None:
-        self._before_note, self._follows = before_note, follows
+        self._before_note, self._follows, self._fed = before_note, follows, fed
         if args[1] in ("show", "cancel"):  # they take every other flag of a connection
             args = tuple(arg for arg in args if not arg.startswith("--sample="))
         program, variables = _launch()
@@ -172,7 +172,8 @@ class Command:
                 for line in process.stdout or ():
                     answer = json.loads(line)
                     if isinstance(answer, dict) and answer.get("ok") is False and "error" in answer:
-                        raise _error(answer)
+                        # Only a stream is fed, and its job file is the user's own.
+                        raise Error(answer["error"], code=answer.get("code")) if self._fed else _error(answer)
                     yield answer
                 process.wait()
                 self._relay.join()  # stopping would drop the last notes

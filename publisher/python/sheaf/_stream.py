@@ -11,7 +11,7 @@ import json
 import os
 import secrets
 import sqlite3
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Optional
 
@@ -45,7 +45,7 @@ Function = Callable[[Result], Optional[Tasks]]
 
 
 def _plain(name: str, value: Any) -> Any:
-    """Returns a parameter in the form that is stored. A mistake must show now, or it would stop every restart."""
+    """Returns a parameter in the form that is stored."""
     if isinstance(value, os.PathLike):
         if not os.path.isfile(value):
             raise FileNotFoundError(f"{name}: {os.fspath(value)} is not a file; use a string for any other path")
@@ -54,6 +54,22 @@ def _plain(name: str, value: Any) -> Any:
     if not isinstance(value, (str, int, float, type(None))) or not str(value).isprintable():
         raise TypeError(f"{name}: expected a number, printable text, a Path or None, got {value!r:.60}")
     return value
+
+
+def _check_state(values: dict[str, Any] | list[Any]) -> None:
+    """Refuses what JSON would silently turn into something else."""
+    for key in values if isinstance(values, dict) else ():
+        if not isinstance(key, str):
+            raise TypeError(f"state: the key {key!r:.60} would be a string after a restart; use strings as keys")
+    for value in values.values() if isinstance(values, dict) else values:
+        if type(value) in (dict, list):
+            _check_state(value)
+        elif isinstance(value, (dict, list, tuple)):
+            raise TypeError(f"state: {value!r:.60} would have another type after a restart; use a plain list or dict")
+
+
+def _row(task: Mapping[str, Any]) -> list[str]:
+    return ["" if value is None else str(value) for value in task.values()]
 
 
 class Stream:
@@ -71,20 +87,15 @@ class Stream:
             raise Error(f"cannot open the stream in {directory} ({error}); {advice}", code="directory") from None
 
     def open(self, first: Tasks, place: str, state: dict[str, Any]) -> None:
-        """Records the first tasks of a new stream, or restores the state of an existing one."""
+        """Restores the state of an existing stream, or takes the first tasks of a new one."""
         (version,) = self.db.execute("PRAGMA user_version").fetchone()
+        self.place, self.first = place, list(first if version == 0 else ())
         if version == 0:
-            first = list(first)
-            if not first or not first[0]:
+            if not self.first or not self.first[0]:
                 raise ValueError("a stream needs a first task with at least one parameter")
-            self.columns = list(first[0])
-            name = f"{self.directory.name[:40]}-{secrets.token_hex(6)}"
-            with self.db:
-                for statement in ("BEGIN", *TABLES):
-                    self.db.execute(statement)
-                self.db.execute("INSERT INTO stream VALUES (?, ?, ?, '{}')", (name, place, json.dumps(self.columns)))
-                self._add(first, state)
-        elif version != FORMAT:
+            self.name, self.columns = f"{self.directory.name[:40]}-{secrets.token_hex(6)}", list(self.first[0])
+            return
+        if version != FORMAT:
             raise Error(f"the stream in {self.directory} has format {version}; update sheaf", code="directory")
         self.name, began, columns, saved = self.db.execute("SELECT * FROM stream").fetchone()
         if began != place:
@@ -93,24 +104,38 @@ class Stream:
         state.clear()
         state.update(json.loads(saved))
 
+    def _begin(self, command: Command, outcomes: Iterator[Any], state: dict[str, Any]) -> None:
+        """Records a new stream, but only if its first task can be submitted. Until then, `first` may be corrected."""
+        command.send({"name": self.name, "rows": [_row(self._parameters(self.first[0]))], "check": True})
+        if failure := next(outcomes).get("failure"):
+            raise Error(f"the first task is invalid: {failure}", code="usage")
+        with self.db:
+            for statement in ("BEGIN", *TABLES):
+                self.db.execute(statement)
+            stream = (self.name, self.place, json.dumps(self.columns))
+            self.db.execute("INSERT INTO stream VALUES (?, ?, ?, '{}')", stream)
+            self._add(self.first, state)
+
+    def _parameters(self, task: Mapping[str, Any]) -> dict[str, Any]:
+        if not isinstance(task, Mapping) or task.keys() != set(self.columns):
+            raise TypeError(f"expected a list of dictionaries with the keys {self.columns}, got {task!r:.200} in it")
+        return {name: _plain(name, task[name]) for name in self.columns}
+
     def _add(self, tasks: Tasks, state: dict[str, Any]) -> None:
         for task in tasks:
-            if not isinstance(task, Mapping) or task.keys() != set(self.columns):
-                raise TypeError(
-                    f"expected a list of dictionaries with the keys {self.columns}, got {task!r:.200} in it"
-                )
-            parameters = json.dumps({name: _plain(name, task[name]) for name in self.columns})
+            parameters = json.dumps(self._parameters(task))
             if len(parameters) > MAX_ROW_BYTES:
                 raise ValueError(f"a task's parameters are limited to {MAX_ROW_BYTES} bytes; put more into a file")
             self.db.execute("INSERT INTO tasks (parameters) VALUES (?)", (parameters,))
         self.db.execute("UPDATE stream SET state = ?", (json.dumps(state),))
+        _check_state(state)
 
     def _tasks_of(self, job: int) -> list[tuple[int, dict[str, Any], bool]]:
         rows = self.db.execute("SELECT id, parameters, handled FROM tasks WHERE job = ? ORDER BY id", (job,))
         return [(id, json.loads(parameters), handled) for id, parameters, handled in rows]
 
     def _send(self, command: Command, job: int, again: bool) -> int:
-        rows = [["" if value is None else str(value) for value in task.values()] for _, task, _ in self._tasks_of(job)]
+        rows = [_row(task) for _, task, _ in self._tasks_of(job)]
         command.send({"number": job, "name": f"{self.name}-{job}", "rows": rows, "again": again})
         return len(rows)
 
@@ -123,6 +148,12 @@ class Stream:
             pairs = ((numbers[k % len(numbers)], id) for k, id in enumerate(waiting if numbers else ()))
             self.db.executemany("UPDATE tasks SET job = ? WHERE id = ?", pairs)
         return numbers
+
+    def _halve(self, job: int) -> None:
+        """Lets the second half of an invalid job wait again, so that no task fails because of another."""
+        tasks = self._tasks_of(job)
+        with self.db:
+            self.db.execute("UPDATE tasks SET job = NULL WHERE job = ? AND id >= ?", (job, tasks[len(tasks) // 2][0]))
 
     def _hand_on(self, outcome: Mapping[str, Any], function: Function, state: dict[str, Any]) -> None:
         job = outcome["number"]
@@ -144,11 +175,13 @@ class Stream:
     def run(
         self, file: str, flags: list[str], function: Function, state: dict[str, Any], in_flight: int, jobs: int
     ) -> None:
-        if not self.db.execute("SELECT 1 FROM tasks").fetchone():
+        if not self.first and not self.db.execute("SELECT 1 FROM tasks").fetchone():
             return
         command = Command("job", "stream", *flags, "--", file, str(self.directory / "jobs"), *self.columns, fed=True)
         outcomes = iter(command)
         try:
+            if self.first:
+                self._begin(command, outcomes, state)
             earlier = self.db.execute("SELECT DISTINCT job FROM tasks WHERE job IS NOT NULL").fetchall()
             running = {job: self._send(command, job, again=True) for (job,) in earlier}
             while True:
@@ -157,8 +190,12 @@ class Stream:
                 if not running:
                     return
                 outcome = next(outcomes)
-                self._hand_on(outcome, function, state)
-                del running[outcome["number"]]
+                job = outcome["number"]
+                if running.pop(job) > 1 and outcome.get("invalid"):
+                    self._halve(job)
+                    running[job] = self._send(command, job, again=False)
+                else:
+                    self._hand_on(outcome, function, state)
         finally:
             command.stop()
             outcomes.close()

@@ -215,6 +215,39 @@ def test_a_mistake_in_the_function_records_nothing(returned, error):
     assert seen == [1]
 
 
+@pytest.mark.parametrize(
+    "mistake", [{"n": 1, "start": None, "index": 1}, {"n": 1, "start": "missing"}, {"n": 1}], ids=str
+)
+def test_the_first_task_can_be_corrected(mistake):
+    with pytest.raises(sheaf.Error) as refused:
+        sheaf.local().stream("job.yaml", [mistake], print, directory="s")
+    assert "cluster.options" not in str(refused.value)
+    sums = []
+    sheaf.local().stream("job.yaml", [{"n": 2, "start": None}], lambda r: sums.append(r["sum"]), directory="s")
+    assert sums == [2]
+
+
+def test_an_invalid_task_fails_alone(machines):
+    Path("job.yaml").write_text(JOB + "check: {replicate: 1}")
+    machines.volunteer("a")
+    plain, errors = {"n": 1, "start": None, "a": "", "b": "", "c": ""}, {}
+    first = [plain, {**plain, "start": "missing"}, {**plain, "start": "sheaf:aaaaaaaaaaaaaaab/0/stdout"}]
+    first += [{**plain, name: "x" * 7000} for name in "abc"]  # too wide for one table
+    cluster = sheaf.connect(sample="off")
+    cluster.stream("job.yaml", first, lambda r: errors.update({r.index: r.error}), directory="s", jobs=1)
+    assert {index: bool(error) for index, error in errors.items()} == {k: k in (2, 3) for k in range(1, 7)}
+    assert sum(job["levels"][0]["tasks"] for job in machines.get("/v1/jobs")) == 4
+
+
+@pytest.mark.parametrize("value", [{1: 2}, [(1, 2)], collections.Counter()])
+def test_state_that_a_restart_would_change(value):
+    first, state = [{"n": 1, "start": None}], {"best": float("nan")}
+    with pytest.raises(TypeError, match="after a restart"):
+        sheaf.local().stream("job.yaml", first, lambda _: state.update(x=value), directory="s", state=state)
+    sheaf.local().stream("job.yaml", first, lambda _: None, directory="s", state=state)
+    assert list(state) == ["best"]
+
+
 def test_one_process_runs_a_stream():
     def again(_):
         with pytest.raises(sheaf.Error) as refused:
