@@ -38,6 +38,9 @@ func NeedsOf(spec *task.JobSpec, level uint8) Needs {
 				n.Disk += uint64(in.Size)
 			}
 		}
+		if t := spec.Split.Table; t != nil && t.Sizes.Row >= task.PiecesFrom {
+			n.Disk += t.Sizes.Row
+		}
 	}
 	if spec.Regions != nil {
 		n.Regions = spec.Regions.Require

@@ -65,8 +65,10 @@ func (t *Table) Files(pages ...[]byte) (files []Cell, sizes FileSizes, _ error) 
 			if err != nil {
 				return nil, sizes, err
 			}
+			before := sizes.Read
 			for _, c := range t.cells(row) {
 				sizes.Read += uint64(c.Size)
+				sizes.Row = max(sizes.Row, sizes.Read-before)
 				if content := (Cell{Blob: c.Blob, Size: c.Size}); !seen[content] {
 					seen[content], files = true, append(files, c)
 					sizes.Stored += uint64(c.Size)
@@ -84,6 +86,7 @@ func (t *Table) Files(pages ...[]byte) (files []Cell, sizes FileSizes, _ error) 
 type FileSizes struct {
 	Stored uint64 `msgpack:"s" since:"4"` // each file counts once
 	Read   uint64 `msgpack:"r" since:"4"` // each file counts once for every cell that names it
+	Row    uint64 `msgpack:"m" since:"4"` // the most that one row has
 }
 
 // cells yields the files of a decoded row, with their paths under /in.

@@ -26,7 +26,7 @@ func TestInputColumn(t *testing.T) {
 		t.Errorf("the row without a file gives %+v, %v", without, err)
 	}
 	files, sizes, err := table.Files(page)
-	if err != nil || !reflect.DeepEqual(files, []task.Cell{cell}) || sizes != (task.FileSizes{Stored: 3, Read: 6}) {
+	if err != nil || !reflect.DeepEqual(files, []task.Cell{cell}) || sizes != (task.FileSizes{Stored: 3, Read: 6, Row: 3}) {
 		t.Errorf("Files = %v, %+v, %v", files, sizes, err)
 	}
 	if table.CheckPage(0, []byte("a.txt\n\n\n")) == nil {
