@@ -22,15 +22,31 @@ import (
 type CellReader struct {
 	Dir     string                 // where relative paths begin
 	Results func() (Source, error) // the cluster that has earlier results; may be nil
-	Room    int64                  // bytes that the files of one row may have together; 0 means any number
 
 	cells map[string]task.Cell // by the value that named them
 	blobs []Blob
 }
 
-// Read returns a table in which the values of the input columns are task.Cells, and the blobs of those files. inputs says
-// which columns these are.
-func (r CellReader) Read(ctx context.Context, written *params.Table, inputs []task.Column) (params.Table, []Blob, error) {
+// Read returns more rows for a job as a table in which the values of the input columns are task.Cells, and the blobs of
+// those files.
+func (r CellReader) Read(ctx context.Context, written *params.Table, job *task.JobSpec) (params.Table, []Blob, error) {
+	shared := int64(0)
+	for _, in := range slices.Concat(job.Inputs, job.Results) {
+		shared += in.Size
+	}
+	return r.read(ctx, written, job.Split.InputColumns(), rowRoom(shared, job.Setup, job.Prove != nil))
+}
+
+// rowRoom returns how many bytes the files of one row may have, beside the inputs that all tasks share. Only a workspace
+// keeps inputs on disk, and a proof program has none.
+func rowRoom(shared int64, setup *task.Setup, proved bool) int64 {
+	if setup.HasWorkspace() && !proved {
+		return task.MaxInputSize
+	}
+	return max(0, maxTaskInputs-shared)
+}
+
+func (r CellReader) read(ctx context.Context, written *params.Table, inputs []task.Column, room int64) (params.Table, []Blob, error) {
 	if len(inputs) == 0 {
 		return *written, nil, nil
 	}
@@ -45,8 +61,8 @@ func (r CellReader) Read(ctx context.Context, written *params.Table, inputs []ta
 			}
 			c, err := r.cell(ctx, row[k])
 			size += c.Size
-			if err == nil && r.Room > 0 && size > r.Room {
-				err = fmt.Errorf("the row's files take %s; use smaller files", quantity.Excess(size, r.Room))
+			if err == nil && size > room {
+				err = fmt.Errorf("the row's files take %s; use smaller files", quantity.Excess(size, room))
 			}
 			if err != nil {
 				return t, nil, fmt.Errorf("row %d, column %s: %w", t.Rows+1, column.Name, err)
@@ -133,12 +149,10 @@ func (pl *planner) readCells(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r := CellReader{Dir: filepath.Dir(pl.local(t.File)), Results: pl.results, Room: max(1, pl.inputRoom()-shared)}
-	if pl.Proof == nil && pl.setup(nil, nil, "", shared > pl.inputRoom()).HasWorkspace() {
-		r.Room = task.MaxInputSize
-	}
+	r := CellReader{Dir: filepath.Dir(pl.local(t.File)), Results: pl.results}
+	room := rowRoom(shared, pl.setup(nil, nil, "", shared > pl.inputRoom()), pl.Proof != nil)
 	pl.Split.Table = &TableFile{File: t.File}
-	if pl.Split.Table.read, pl.cells, err = r.Read(ctx, &t.read, pl.columns); err != nil && ctx.Err() == nil {
+	if pl.Split.Table.read, pl.cells, err = r.read(ctx, &t.read, pl.columns, room); err != nil && ctx.Err() == nil {
 		err = pl.fail("split.table", "%s: %w", clip(t.File), err)
 	}
 	return err

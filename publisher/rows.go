@@ -39,7 +39,7 @@ func (p *Plan) WithRows(ctx context.Context, rows [][]string, cells CellReader) 
 		t.Add(row)
 	}
 	t.Seal()
-	t, blobs, err := cells.Read(ctx, &t, p.Spec.Split.InputColumns())
+	t, blobs, err := cells.Read(ctx, &t, &p.Spec)
 	next := *p
 	next.Blobs, next.Spec.Split.Table = slices.Clone(p.Blobs), &t.Table
 	next.addPages("of rows", &t)

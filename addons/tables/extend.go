@@ -90,7 +90,7 @@ func (c *ExtendCommand) given(a *app, plan *publisher.Plan) (task.Split, table.B
 		a.Warn("%s: %s", name, note)
 	}
 	cells := publisher.CellReader{Dir: filepath.Dir(name), Results: c.Results(a)}
-	if t, plan.Blobs, err = cells.Read(a.Context, &t, plan.Spec.Split.InputColumns()); err != nil {
+	if t, plan.Blobs, err = cells.Read(a.Context, &t, &plan.Spec); err != nil {
 		return task.Split{}, nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return task.Split{Kind: task.SplitTable, Table: &t.Table}, t.Blob, nil
