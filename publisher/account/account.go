@@ -37,7 +37,11 @@ type Account struct {
 	Watched atomic.Int32
 
 	session *remote.Session
+	idle    chan *remote.Session // see Borrow
 }
+
+// maxIdle bounds the sessions that wait to be borrowed again.
+const maxIdle = 4096
 
 // Pause stretches the time between two questions about one job if many jobs are watched, to bound the load on the cluster.
 func (a *Account) Pause(least time.Duration) time.Duration {
@@ -49,7 +53,7 @@ type sayFunc = func(format string, args ...any)
 
 // New returns the account that a key belongs to.
 func New(r *remote.Remote, key ed25519.PrivateKey) *Account {
-	return &Account{Remote: r, Key: key, Config: Config{Logger: slog.New(slog.DiscardHandler)}, session: r.NewSession(key)}
+	return &Account{Remote: r, Key: key, Config: Config{Logger: slog.New(slog.DiscardHandler)}, session: r.NewSession(key), idle: make(chan *remote.Session, maxIdle)}
 }
 
 // Name is the account's public name.
@@ -58,6 +62,22 @@ func (a *Account) Name() string { return identity.Name(protocol.PublicKey(a.Key)
 // Call sends a numbered request.
 func (a *Account) Call(ctx context.Context, purpose protocol.Purpose, payload any) (*protocol.Done, error) {
 	return a.session.Call(ctx, purpose, payload)
+}
+
+// Borrow returns a session for requests that must not wait for the account's others. Released sessions are used again,
+// since the cluster remembers each for a month.
+func (a *Account) Borrow() (s *remote.Session, release func()) {
+	select {
+	case s = <-a.idle:
+	default:
+		s = a.Remote.NewSession(a.Key)
+	}
+	return s, func() {
+		select {
+		case a.idle <- s:
+		default:
+		}
+	}
 }
 
 // CheckUpgraded rejects a cluster that still has coordinators of the first release. They know neither roles nor bans,

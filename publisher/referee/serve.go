@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
@@ -40,12 +41,14 @@ func (r *Referee) Serve(ctx context.Context, scope protocol.Scope) error {
 
 // serve is Serve for as long as goOn accepts the docket.
 func (r *Referee) serve(ctx context.Context, scope protocol.Scope, goOn func([]protocol.Case) bool) error {
-	defer r.leave(ctx, scope)
+	session, release := r.account.Borrow() // behind the requests for hundreds of other jobs, the attendance would lapse
+	defer release()
+	defer leave(ctx, session, scope)
 	ctx, stop := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer stop(nil)
-	wg.Go(func() { stop(r.attend(ctx, scope)) })
+	wg.Go(func() { stop(r.attend(ctx, session, scope)) })
 
 	hearings, shared, pause := map[protocol.TaskName]*hearing{}, &budget{}, pollEvery
 	if scope.Job.IsZero() {
@@ -101,9 +104,9 @@ func passing(err error) bool {
 }
 
 // attend keeps telling the cluster that the referee is present.
-func (r *Referee) attend(ctx context.Context, scope protocol.Scope) error {
+func (r *Referee) attend(ctx context.Context, session *remote.Session, scope protocol.Scope) error {
 	for {
-		_, err := r.account.Call(ctx, protocol.PurposeAttend, protocol.Attend{Scope: scope, Stay: task.Millis(stay.Milliseconds())})
+		_, err := session.Call(ctx, protocol.PurposeAttend, protocol.Attend{Scope: scope, Stay: task.Millis(stay.Milliseconds())})
 		if refused(err) || !pace.Sleep(ctx, min(r.account.Pause(grace-time.Second), stay/2)) {
 			return err
 		}
@@ -111,10 +114,10 @@ func (r *Referee) attend(ctx context.Context, scope protocol.Scope) error {
 }
 
 // leave tells the cluster not to wait for the referee. If that fails, the cluster stops waiting a little later.
-func (r *Referee) leave(ctx context.Context, scope protocol.Scope) {
+func leave(ctx context.Context, session *remote.Session, scope protocol.Scope) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
-	_, _ = r.account.Call(ctx, protocol.PurposeAttend, protocol.Attend{Scope: scope, Stay: task.Millis(grace.Milliseconds())})
+	_, _ = session.Call(ctx, protocol.PurposeAttend, protocol.Attend{Scope: scope, Stay: task.Millis(grace.Milliseconds())})
 }
 
 // hearing looks after one level of a running job.
