@@ -42,8 +42,7 @@ func (c *Client) WillStream(shared []publisher.Blob) {
 
 func (c *Client) submitted(id task.JobID, spec []byte, strict bool, blobs []publisher.Blob) {
 	if r := c.referee(); r != nil {
-		r.Submitted(id, spec, strict)
-		r.Offer(blobs)
+		r.Submitted(id, spec, strict, blobs)
 	}
 }
 

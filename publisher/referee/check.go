@@ -21,6 +21,7 @@ func (r *Referee) Check(ctx context.Context, views ...protocol.JobView) (report 
 	defer prune()
 	b := &budget{}
 	for k, v := range views {
+		defer r.rowFiles.Delete(v.Job)
 		if r.Stream && !v.HasWrongResults() && r.skips(loadRecord(v.Job)) {
 			continue
 		}

@@ -164,7 +164,10 @@ func (j *job) fetchPage(ctx context.Context, d task.Digest) error {
 	}
 	files, _, err := j.spec.Split.Table.Files(page)
 	for _, f := range files {
-		file, err := j.files.open(ctx, f.Blob, f.Size)
+		if j.skips(j.record) && j.hasLocally(ctx, f.Blob) { // a sampled job makes no request for it either (T4)
+			continue
+		}
+		file, err := j.openFile(ctx, f.Blob, f.Size)
 		if err != nil {
 			return err
 		}
@@ -173,9 +176,35 @@ func (j *job) fetchPage(ctx context.Context, d task.Digest) error {
 	return err
 }
 
+// rowFile returns a blob that was submitted with a job of a stream.
+func (j *job) rowFile(d task.Digest) (publisher.Blob, bool) {
+	stored, _ := j.rowFiles.Load(j.id)
+	files, _ := stored.(map[task.Digest]publisher.Blob)
+	b, ok := files[d]
+	return b, ok
+}
+
+// hasLocally reports whether a file of the job's rows is unchanged on this machine.
+func (j *job) hasLocally(ctx context.Context, d task.Digest) bool {
+	b, _ := j.rowFile(d)
+	if b.File == "" {
+		return false
+	}
+	file, err := b.Open(ctx)
+	return err == nil && file.Close() == nil
+}
+
+// openFile returns a program or an input from the store.
+func (j *job) openFile(ctx context.Context, d task.Digest, limit int64) (io.ReadCloser, error) {
+	if b, ok := j.rowFile(d); ok {
+		j.Offer([]publisher.Blob{b})
+	}
+	return j.files.open(ctx, d, limit)
+}
+
 // read returns a program or a page of an index.
 func (j *job) read(ctx context.Context, d task.Digest) ([]byte, error) {
-	file, err := j.files.open(ctx, d, wasm.MaxLargeBytes)
+	file, err := j.openFile(ctx, d, wasm.MaxLargeBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +229,7 @@ func (j *job) filesFor(reads ...result) *local.Files {
 		if open := sources[d]; open != nil {
 			return open(ctx)
 		}
-		return j.files.open(ctx, d, limit)
+		return j.openFile(ctx, d, limit)
 	}
 	files.Share(&j.programs)
 	return files

@@ -53,6 +53,7 @@ type Referee struct {
 	cores   chan struct{} // holds a token for each running task
 
 	streamed atomic.Uint64 // tasks that were submitted with Stream
+	rowFiles sync.Map      // of task.JobID to map[task.Digest]publisher.Blob, for a stream's jobs until they are checked
 
 	warned sync.Once
 	mu     sync.Mutex // guards calls of Progress
@@ -84,7 +85,17 @@ func (r *Referee) Offer(blobs []publisher.Blob) {
 }
 
 // Submitted remembers what this machine has submitted, so that a cluster cannot later present another specification.
-func (r *Referee) Submitted(id task.JobID, spec []byte, strict bool) {
+// It also offers the blobs.
+func (r *Referee) Submitted(id task.JobID, spec []byte, strict bool, blobs []publisher.Blob) {
+	if r.Stream {
+		files := map[task.Digest]publisher.Blob{}
+		for _, b := range blobs {
+			files[b.Digest] = b
+		}
+		r.rowFiles.Store(id, files)
+	} else {
+		r.Offer(blobs)
+	}
 	// Without the record, the specification is still checked against the ID.
 	_ = (&record{Spec: task.Sum(spec), Strict: strict, Sample: r.Sample, Undrawn: r.Stream && !strict && !r.drawsJob(spec)}).save(id)
 }
