@@ -63,5 +63,5 @@ func (j *submission) publishResult(c task.Cell, job task.JobID, index uint64) er
 		return answer.Unreadable("input "+c.Name, c.Blob, err)
 	}
 	defer output.Close()
-	return j.Upload(j.ctx, j.by.key, c.Blob, c.Size, io.NewSectionReader(output, 0, c.Size))
+	return j.Upload(j.ctx, j.from, j.by.key, c.Blob, c.Size, io.NewSectionReader(output, 0, c.Size))
 }

@@ -3,6 +3,7 @@ package requests
 import (
 	"context"
 	"errors"
+	"net/http"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
@@ -10,9 +11,9 @@ import (
 )
 
 // execute carries out a signed request other than an exchange, by proposing a command to the log.
-func (s *Server) execute(ctx context.Context, e *protocol.Envelope) (*protocol.Done, error) {
-	q := state.RequestOf(e)
-	check := &checker{Config: &s.Config, programs: s.programs, files: s.files, ctx: ctx, q: q}
+func (s *Server) execute(r *http.Request, e *protocol.Envelope) (*protocol.Done, error) {
+	ctx, q := r.Context(), state.RequestOf(e)
+	check := &checker{Config: &s.Config, programs: s.programs, files: s.files, ctx: ctx, from: r, q: q}
 	var result state.Result
 	var known bool
 	now := s.Node.Now()
@@ -74,6 +75,7 @@ type checker struct {
 	files    *queues
 
 	ctx   context.Context
+	from  *http.Request
 	q     state.Request
 	by    sender
 	admin bool // the sender is an admin

@@ -60,7 +60,7 @@ type Config struct {
 	Public   Store
 	Archive  *archive.Archive
 	Views    *views.Reader
-	Upload   func(ctx context.Context, by task.Key, digest task.Digest, size int64, r io.Reader) error // stores a public blob within an account's quota; may be set after New
+	Upload   func(ctx context.Context, from *http.Request, by task.Key, digest task.Digest, size int64, r io.Reader) error // stores a public blob within an account's quota; may be set after New
 	LogKey   func() (string, error)
 	Checks   Checks // may be set after New, but before the first request
 	Forward  *forward.Forwarder
@@ -182,7 +182,7 @@ func (s *Server) carryOut(r *http.Request, e *protocol.Envelope) (reply *protoco
 			s.Answered(began, reply.Exchange)
 		}
 	} else {
-		reply.Done, err = s.execute(r.Context(), e)
+		reply.Done, err = s.execute(r, e)
 	}
 	if !logged(reply, err) && s.Node.Verify(r.Context()) != nil {
 		return nil, consensus.ErrNotLeader // the reply is based on state that may be outdated

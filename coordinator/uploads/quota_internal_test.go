@@ -2,12 +2,14 @@ package uploads
 
 import (
 	"errors"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -41,6 +43,21 @@ func (d *rationedDisk) flood(accounts int, network netip.Prefix) {
 		}
 	}
 }
+
+func TestACopyCountsAgainstItsNetwork(t *testing.T) {
+	d, here := newRationedDisk(), netip.MustParsePrefix("192.0.2.0/24")
+	d.flood(300, here)
+	s := New(Config{Node: emptyNode{}, Network: func(*http.Request) netip.Prefix { return here }})
+	s.quota = d.quota
+	if err := s.PutFor(t.Context(), &http.Request{}, task.Key{2}, task.Digest{}, 1<<30, nil); !protocol.HasCode(err, protocol.CodeTooLarge) {
+		t.Errorf("a copy for a network that has used up its quota gives %v", err)
+	}
+}
+
+// emptyNode has the state of a new cluster, where every account is a guest.
+type emptyNode struct{ Node }
+
+func (emptyNode) View(fn func(*state.State)) { fn(state.New()) }
 
 func TestStrangersShareARation(t *testing.T) {
 	here, there := netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("198.51.100.0/24")

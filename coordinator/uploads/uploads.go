@@ -98,14 +98,10 @@ func (s *Server) ServeBlob(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// PutFor stores a public blob on behalf of a publisher, within the same limits as its uploads.
-func (s *Server) PutFor(ctx context.Context, key task.Key, digest task.Digest, size int64, r io.Reader) error {
+// PutFor stores a public blob on behalf of the publisher who sent a request, within the same limits as its uploads.
+func (s *Server) PutFor(ctx context.Context, from *http.Request, key task.Key, digest task.Digest, size int64, r io.Reader) error {
 	var by untrusted
-	s.Node.View(func(v *state.State) {
-		if v.Registry.Guest(key) {
-			by.account = key
-		}
-	})
+	s.Node.View(func(v *state.State) { by = s.untrustedOf(v, from, key) })
 	if s.Public.CheckRoom != nil {
 		if err := s.Public.CheckRoom(size); err != nil {
 			return err
