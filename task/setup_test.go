@@ -54,7 +54,7 @@ func TestInvalidSetupsAreRefused(t *testing.T) {
 	}
 	for _, setup := range setups {
 		if spec := specWith(setup); !errors.Is(spec.Validate(), task.ErrBadJob) {
-			t.Errorf("%.40q was accepted", *setup)
+			t.Errorf("%.40v was accepted", *setup)
 		}
 	}
 }

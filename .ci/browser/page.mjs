@@ -165,7 +165,7 @@ async function buttons(page, base) {
   check(await page.getByLabel("Only at these hours").inputValue() === "soon", "and what was typed is still there");
   run("client", "set", "memory_mib=777");
   await page.goto(`${base}limits`);
-  await page.getByLabel("CPU cores").selectOption("1");
+  await page.getByLabel("CPU cores Most tasks").selectOption("1");
   await page.getByRole("switch", { name: "Desktop notifications" }).uncheck();
   check(!await page.getByLabel("Solar meter").isVisible(), "power is behind a fold");
   await page.getByText("Graphics card").click();
