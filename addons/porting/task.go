@@ -27,6 +27,7 @@ import (
 )
 
 func (c *taskRunCommand) Run(a *app) error {
+	memory := c.Memory // before it is rounded
 	if err := cmp.Or(c.parseArgs(), c.checkLimits(), c.checkOut(), c.CheckSetup()); err != nil {
 		return err
 	}
@@ -59,7 +60,7 @@ func (c *taskRunCommand) Run(a *app) error {
 	if p.image != nil || task.PlatformOf(q.Meter).Native() {
 		q.Setup = q.Setup.WithMemory(q.Limits.Memory)
 	} else if q.Limits.Memory > task.MaxMemory {
-		return terminal.Usagef("--memory %s: expected 1 to %d MiB, or a size with its unit; only native programs can have more", c.Memory, task.MaxMemory>>20)
+		return terminal.Usagef("--memory %s: expected 1 to %d MiB, or a size with its unit; only native programs can have more", memory, task.MaxMemory>>20)
 	}
 	if p.image != nil {
 		if err := c.useImage(a, &q, p.image); err != nil {
