@@ -52,7 +52,9 @@ const (
 	PurposeRule      Purpose = 30 // payload: Rule; signed by a referee's account
 	PurposeEndSample Purpose = 31 // payload: EndSample; signed by a referee's account
 
-	purposeEnd Purpose = 32
+	PurposeMoveBOINC Purpose = 32 // payload: BoincPart of package coordinator/state; signed by an operator's account
+
+	purposeEnd Purpose = 33
 )
 
 // Envelope is one numbered, signed request. Within a session of a key, numbers only rise. The same number again must

@@ -18,10 +18,13 @@ type Boinc struct {
 	work     *Work
 	accounts pages.Table[uint32, BoincAccount]
 	hosts    pages.Table[uint32, BoincHost]
+	oldTeams pages.Table[uint32, ImportedTeam]
+	oldHosts pages.Table[uint32, ImportedHost]
 
 	placeOf map[task.AccountID]uint32
 	byEmail map[BoincHash]uint32
 	hostsOf map[task.AccountID][]uint32 // places in hosts, rising
+	old     importIndex
 }
 
 // BoincHash is 16 bytes that BOINC writes as 32 hex digits: an MD5, or a random id.
@@ -37,7 +40,10 @@ type BoincAccount struct {
 	// get: the MD5 of that id and the email address, so it can be renewed only when somebody logs in.
 	CrossProject BoincHash `msgpack:"c" since:"2"`
 	Public       BoincHash `msgpack:"e" since:"2"`
-	Closed       bool      `msgpack:"x,omitempty" since:"2"` // its owner has left, and all else here is erased
+	Closed       bool      `msgpack:"x,omitempty" since:"2"` // its owner has left, and all else here is erased, except Imported.Total
+
+	Imported   Imported `msgpack:"i,omitempty" since:"4"`
+	HidesHosts bool     `msgpack:"h,omitempty" since:"4"` // its owner chose that on the old server
 }
 
 // BoincLogin is how an email address and a password lead to an authenticator. None of the three can be read from it.
@@ -45,6 +51,10 @@ type BoincLogin struct {
 	Email  BoincHash `msgpack:"e"` // MD5 of the address in lower case, which clients know as email_hash
 	Salt   [16]byte  `msgpack:"s"`
 	Sealed [16]byte  `msgpack:"k"` // the authenticator, XOR a slow hash of the password's hash and Salt
+
+	// These are set only in an imported login, so they last until the password changes.
+	Cost    uint8       `msgpack:"c,omitempty" since:"4"` // the slow hash is bcrypt with this cost, instead of Argon2id
+	WeakKey task.Digest `msgpack:"w,omitempty" since:"4"` // a hash of the old server's weak account key
 }
 
 // BoincHost is the recent credit of a host of such an account.
@@ -67,6 +77,7 @@ func (s *Boinc) rebuild() {
 		account := s.registry.hosts.At(h.Host).Account
 		s.hostsOf[account] = append(s.hostsOf[account], i)
 	}
+	s.indexImports()
 }
 
 // ByKey is the BOINC account with a key, unless it was closed.
@@ -204,6 +215,8 @@ func (c *checker) boinc() {
 		}
 	}
 	c.expect(hosts == s.hosts.Len(), "BOINC accounts have %d hosts, but %d credit averages", hosts, s.hosts.Len())
+	c.expect(len(s.old.teams) == len(s.old.teamByKey) && len(s.old.teams) == int(s.oldTeams.Len()), "imported teams share an ID or a key")
+	c.expect(len(s.old.hosts) == len(s.old.hostByKey) && len(s.old.hosts) == int(s.oldHosts.Len()), "imported hosts share an ID or a key")
 	for _, h := range s.hosts.From(0) {
 		c.expect(h.Day == s.today() && h.Average >= 0, "host %d has an invalid average credit of %d on day %d", h.Host, h.Average, h.Day)
 	}
@@ -211,5 +224,6 @@ func (c *checker) boinc() {
 
 // sameIndex reports whether another one finds the same records.
 func (s *Boinc) sameIndex(other *Boinc) bool {
-	return maps.Equal(s.placeOf, other.placeOf) && maps.Equal(s.byEmail, other.byEmail) && maps.EqualFunc(s.hostsOf, other.hostsOf, slices.Equal)
+	return maps.Equal(s.placeOf, other.placeOf) && maps.Equal(s.byEmail, other.byEmail) && maps.EqualFunc(s.hostsOf, other.hostsOf, slices.Equal) &&
+		s.old.equal(&other.old)
 }

@@ -75,7 +75,7 @@ type ChangeBoincAccount struct {
 // BoincListing says whether an account is among the volunteers under its name, and in the statistics.
 type BoincListing struct {
 	Listed bool   `msgpack:"l,omitempty"`
-	Team   string `msgpack:"t,omitempty"` // only if it is
+	Team   string `msgpack:"t,omitempty"` // only if it is, or was imported with that team
 
 	TeamName string `msgpack:"T,omitempty" since:"3,omit"` // see Appear
 }
@@ -164,7 +164,8 @@ func (s *Boinc) close(c *CloseBoincAccount) Answer {
 	}
 	b := s.accounts.Edit(place)
 	delete(s.byEmail, b.Login.Email)
-	*b = BoincAccount{Account: id, Closed: true}
+	delete(s.old.accounts, b.Imported.ID)
+	*b = BoincAccount{Account: id, Closed: true, Imported: Imported{Total: b.Imported.Total}}
 	s.registry.eraseName(id)
 	s.Hosts(id, func(host task.HostID, _ BoincCredit) {
 		s.registry.eraseHostName(host)

@@ -92,8 +92,11 @@ func (c *checker) ledger() {
 	}
 	c.expect(left == gone, "C1: credit for sealed attempts adds up to %d by host, but to %d by stage", left, gone)
 	for i, p := range s.Registry.projects.From(1) {
-		c.expect(p.Pending <= 0 && p.Spent <= 0, "C1: project %d has a positive balance", i)
-		sum += p.Pending + p.Spent
+		c.expect(max(p.Pending, p.Spent, p.Imported) <= 0, "C1: project %d has a positive balance", i)
+		sum += p.Pending + p.Spent + p.Imported
+	}
+	for _, b := range s.Boinc.accounts.From(0) {
+		sum += b.Imported.Total
 	}
 	c.expect(sum == 0, "C1: the balances sum to %d", sum)
 	for i, j := range s.Work.jobs.From(1) {

@@ -6,7 +6,7 @@ import (
 )
 
 // The ledger is double-entry: whatever a host gains, the project that asked for the work owes. Every change to a
-// balance is one of the functions here, so that all balances together are zero at every index (C1).
+// balance is one of the functions here, or Registry.importAccount, so that all balances together are zero at every index (C1).
 
 // grant credits an attempt at its verdict. The credit is pending until the task's release.
 func (s *Work) grant(a *Attempt) {

@@ -82,6 +82,9 @@ func TestEachRoleMayWhatItMay(t *testing.T) {
 		{protocol.RoleAdmin, func(q state.Request, _ task.JobID) state.Command {
 			return &state.SetBoincApplication{Request: q, List: "{}"}
 		}},
+		{protocol.RoleAdmin, func(q state.Request, _ task.JobID) state.Command {
+			return &state.ImportBoinc{Request: q, Part: boincPart()}
+		}},
 		{protocol.RoleModerator, func(q state.Request, _ task.JobID) state.Command { return &state.Vouch{Request: q, Account: key(101)} }},
 		{protocol.RoleModerator, func(q state.Request, _ task.JobID) state.Command {
 			return &state.SetBan{Request: q, Ban: protocol.Ban{Key: key(10), For: 1000, Reason: "spam"}}

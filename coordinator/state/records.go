@@ -47,8 +47,9 @@ type Cluster struct {
 	BorrowedAt   task.Millis `msgpack:"G,omitempty" since:"3"`
 	BorrowedJobs uint64      `msgpack:"J,omitempty" since:"3"`
 
-	MinClient        string            `msgpack:"C,omitempty" since:"3"` // see SetMinClient; "": all clients get work
-	BoincApplication *BoincApplication `msgpack:"B,omitempty" since:"3"` // nil: only nodes with --boinc serve BOINC
+	MinClient        string            `msgpack:"C,omitempty" since:"3"`  // see SetMinClient; "": all clients get work
+	BoincApplication *BoincApplication `msgpack:"B,omitempty" since:"3"`  // nil: only nodes with --boinc serve BOINC
+	BoincOrigin      *BoincOrigin      `msgpack:"BO,omitempty" since:"4"` // nil unless a BOINC project has moved here
 
 	Attendance Attendance `msgpack:"E,omitempty" since:"4"`
 	Archived   *Totals    `msgpack:"A,omitempty" since:"4"` // of the jobs in Archive; replaced, but never modified
@@ -129,7 +130,7 @@ type Host struct {
 // Paid reports whether a result of the host was accepted.
 func (h *Host) Paid() bool { return h.Earned+h.Pending > 0 }
 
-// Project is what a publisher runs. Its two balances are the other side of its volunteers' credit: never positive, and
+// Project is what a publisher runs. Its balances are the other side of its volunteers' credit: never positive, and
 // together with theirs zero (C1).
 type Project struct {
 	Name        string         `msgpack:"n"`
@@ -148,6 +149,7 @@ type Project struct {
 	Profile *protocol.ProjectProfile `msgpack:"F,omitempty" since:"3"` // replaced, but never modified
 
 	Attendance Attendance `msgpack:"E,omitempty" since:"4"`
+	Imported   int64      `msgpack:"I,omitempty" since:"4"` // the other side of the credit that came from a BOINC server
 }
 
 // App is a named program of a project.

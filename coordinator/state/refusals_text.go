@@ -103,6 +103,8 @@ const (
 	programNotPublished
 	examEndsItself
 	roleTooLow
+	boincInUse
+	otherBoincImport
 )
 
 // phrase identifies words that complete the text of a reason. These numbers are stored too.
@@ -132,6 +134,7 @@ const (
 	toAdmit
 	toChangeSites
 	toCancelJobs
+	toMoveBoinc
 )
 
 const badHandleText = "name %q: want 1 to %d of a-z, 0-9 and single dashes inside, and not all"
@@ -241,6 +244,8 @@ var reasons = map[reason]struct {
 	programNotPublished:   {protocol.CodeNotFound, "the program %s%s is not published in project %q; publish it first"},
 	examEndsItself:        {protocol.CodeNotAllowed, "job %s checks results of another one, and ends by itself"},
 	roleTooLow:            {protocol.CodeNotAllowed, "your key has the role %s, and it takes the role %s to %s; sheaf operator keys lists whom to ask"},
+	boincInUse:            {protocol.CodeConflict, "this cluster already has BOINC accounts of its own; move the project to a new cluster"},
+	otherBoincImport:      {protocol.CodeConflict, "this cluster has already imported other BOINC data, for project %s; repeat that import unchanged, or use a new cluster"},
 }
 
 var phrases = [...]string{
@@ -266,4 +271,5 @@ var phrases = [...]string{
 	toAdmit:            "admit projects to a class",
 	toChangeSites:      "change the trusted sites",
 	toCancelJobs:       "cancel the jobs of others",
+	toMoveBoinc:        "move a BOINC project here",
 }

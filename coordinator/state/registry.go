@@ -65,7 +65,7 @@ func (s *Registry) rebuild() {
 	removed := int(s.folded.Len()) - len(s.folds)
 	s.roster.counts.Enrolled += removed
 	s.roster.counts.Ended += removed
-	for i := range s.ListedAccounts(1) {
+	for i := range s.accounts.From(1) {
 		s.countInTeam(i, 1)
 	}
 	for i, p := range s.projects.From(1) {
@@ -212,8 +212,8 @@ type Appear struct {
 
 func (c *Appear) apply(s *State) Answer { return s.Registry.appear(c) }
 
-// appear puts an account among the volunteers, or takes it off the list, its team included. Nobody is listed who did not
-// ask for it.
+// appear puts an account among the volunteers, or takes it off the list, its team included. Only an import lists an account
+// without being asked.
 func (s *Registry) appear(c *Appear) Answer {
 	id, ok := s.accountOf[c.Request.Key]
 	if !ok {
@@ -222,15 +222,16 @@ func (s *Registry) appear(c *Appear) Answer {
 	if why := s.AccountBanned(c.Request.Key, s.cluster.Now); why != nil && c.Name != "" {
 		return refusal(why)
 	}
+	a := s.accounts.At(id)
 	if c.Team != "" {
 		if task.CheckHandle(c.Team) != nil && c.TeamName == "" && s.Team(c.Team) == nil {
 			return refusal(badHandle(badTeamName, c.Team))
 		}
-		if c.Name == "" {
+		if c.Name == "" && (a.Listed != "" || a.Team != c.Team) { // an imported account may stay in its team
 			return refuse(teamNeedsName, c.Team)
 		}
 	}
-	if a := s.accounts.At(id); a.Listed == c.Name && a.Team == c.Team && (c.TeamName == "" || a.TeamName == c.TeamName) {
+	if a.Listed == c.Name && a.Team == c.Team && (c.TeamName == "" || a.TeamName == c.TeamName) {
 		return Answer{Existed: true}
 	}
 	s.setListing(id, c.Name, c.Team, c.TeamName)

@@ -58,6 +58,8 @@ const (
 	sectionArchive     uint16 = 74
 	sectionUsage       uint16 = 75
 	sectionFolded      uint16 = 76
+	sectionOldTeams    uint16 = 77
+	sectionOldHosts    uint16 = 78
 )
 
 // maxSection bounds one frame of a snapshot, which is a page of records. What is in a record came with one command, of
@@ -142,6 +144,8 @@ func (s *State) tables() []section {
 		{sectionArchive, "archive pages", list(&s.Archive.pages)},
 		{sectionUsage, "archived usage", list(&s.Archive.usage)},
 		{sectionFolded, "folded hosts", list(&r.folded)},
+		{sectionOldTeams, "imported teams", list(&s.Boinc.oldTeams)},
+		{sectionOldHosts, "imported hosts", list(&s.Boinc.oldHosts)},
 	}
 }
 

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -88,6 +89,9 @@ func (s *Registry) Team(key string) *protocol.ListedTeam {
 	}
 	return &protocol.ListedTeam{Team: key, Name: s.TeamName(key), Accounts: t.volunteers, Machines: t.Hosts, Valid: t.Valid, Credit: t.Credit}
 }
+
+// TeamKeys yields the keys of the teams that have members, in no particular order. Apply must not use it.
+func (s *Registry) TeamKeys() iter.Seq[string] { return maps.Keys(s.roster.teams.byKey) }
 
 // TeamName returns a team's name as its members spell it.
 func (s *Registry) TeamName(key string) string {

@@ -59,7 +59,8 @@ func (s *Reader) shownHosts(reader task.Key, retired bool) (ids []task.HostID) {
 }
 
 func shows(v *state.State, h *state.Host, reader task.Key) bool {
-	return v.Account(h.Account).Listed != "" || confides(v, h, reader)
+	b, boinc := v.Boinc.ByID(h.Account)
+	return v.Account(h.Account).Listed != "" && (!boinc || !b.HidesHosts) || confides(v, h, reader)
 }
 
 // confides reports whether the reader is a machine itself, its owner or an operator.
