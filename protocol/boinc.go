@@ -11,4 +11,7 @@ const MaxBOINCList = 256 << 10
 type BOINCApplication struct {
 	List      string `json:"list,omitempty" msgpack:"l"` // the text of application.json; missing if the cluster has none
 	StartOver bool   `json:"-" msgpack:"s,omitempty"`    // accept a list that attached clients cannot use, as after the loss of the key
+
+	MovedURL string `json:"moved_url,omitempty" msgpack:"-"` // the address of the BOINC project that has moved to the cluster, if any
+	MovedKey string `json:"moved_key,omitempty" msgpack:"-"` // the code-signing key that its clients trusted then
 }

@@ -1,6 +1,7 @@
 package boinc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -27,6 +28,7 @@ type OperatorCommand struct {
 	Key     keyCommand     `cmd:"" help:"Generate the code-signing key."`
 	Sign    signCommand    `cmd:"" help:"Sign this program, or a release, for coordinators to serve."`
 	Rotate  rotateCommand  `cmd:"" help:"Replace the code-signing key. Clients switch automatically."`
+	Move    moveCommand    `cmd:"" help:"Take over a BOINC project's accounts, teams, credit and address."`
 }
 
 type enableCommand struct {
@@ -56,7 +58,11 @@ func (c *enableCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	signed, err := c.application(a, s)
+	present, err := account.Get[protocol.BOINCApplication](a.Context, s.Account, protocol.PathBOINC)
+	if err != nil {
+		return err
+	}
+	signed, err := c.application(a, s, present)
 	if err != nil {
 		return err
 	}
@@ -75,7 +81,7 @@ func (c *enableCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	url := c.projectURL(cluster)
+	url := cmp.Or(present.MovedURL, c.projectURL(cluster))
 	a.Print(struct {
 		Existed     bool              `json:"existed"`
 		Fingerprint string            `json:"fingerprint"`
@@ -100,8 +106,8 @@ func (c *enableCommand) projectURL(cluster protocol.ClusterView) string {
 }
 
 // application opens the signed folder, or signs this program as the successor of the cluster's application.
-func (c *enableCommand) application(a *app, s *admin.Client) (*formats.Application, error) {
-	served, err := Served(a.Context, s)
+func (c *enableCommand) application(a *app, s *admin.Client, present protocol.BOINCApplication) (*formats.Application, error) {
+	served, err := listedIn(present)
 	if err != nil {
 		return nil, err
 	}
@@ -117,11 +123,15 @@ func (c *enableCommand) application(a *app, s *admin.Client) (*formats.Applicati
 		return nil, err
 	}
 	dir := filepath.Join(userdir.Data(), "boinc")
+	trusted := formats.PublicKey(present.MovedKey)
 	if served != nil {
-		keys, err := c.load(a)
-		if err != nil || !keys.Has(served.Key) {
-			return nil, fmt.Errorf("attached clients trust the code-signing key %s, which is not in %s; specify the key file with --key", served.Key.Fingerprint(), c.Key)
-		}
+		trusted = served.Key
+	}
+	keys, err := c.load(a)
+	if trusted != "" && !keys.Has(trusted) {
+		return nil, fmt.Errorf("attached clients trust the code-signing key %s, but %w", trusted.Fingerprint(), cmp.Or(err, fmt.Errorf("it is not in %s; specify the key file with --key", c.Key)))
+	}
+	if served != nil {
 		err = formats.CatchUp(a.Context, dir, served, func(v formats.Version) ([]byte, error) {
 			a.Say("Downloading the current program for %s.", v.Platform)
 			return s.Read(a.Context, gateway.ProgramPath(v), v.Size)
@@ -130,8 +140,7 @@ func (c *enableCommand) application(a *app, s *admin.Client) (*formats.Applicati
 			return nil, err
 		}
 	}
-	keys, err := c.keysFor(a, dir)
-	if err != nil {
+	if keys, err = c.keysFor(a, dir); err != nil {
 		return nil, err
 	}
 	return formats.Sign(a.Context, dir, keys, programs)
@@ -178,8 +187,15 @@ func (c *disableCommand) Run(a *app, s *admin.Client) error {
 // Served returns the application that the cluster serves, or nil.
 func Served(ctx context.Context, c *admin.Client) (*formats.Application, error) {
 	v, err := account.Get[protocol.BOINCApplication](ctx, c.Account, protocol.PathBOINC)
-	if err != nil || v.List == "" {
+	if err != nil {
 		return nil, err
+	}
+	return listedIn(v)
+}
+
+func listedIn(v protocol.BOINCApplication) (*formats.Application, error) {
+	if v.List == "" {
+		return nil, nil
 	}
 	return formats.DecodeList([]byte(v.List))
 }

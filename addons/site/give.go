@@ -17,6 +17,9 @@ func (s *Site) givePage(r *http.Request, top web.Top) (web.Page, error) {
 		return nil, err
 	}
 	page := web.Give{Top: top, Offer: offer, Pin: s.ServerPin(), UserAgent: r.UserAgent(), BOINC: s.BOINC != nil && s.BOINC.Enabled() && !top.Pinned()}
+	if page.BOINC {
+		page.MovedURL = s.BOINC.MovedURL()
+	}
 	page.Tab = web.Tab{Version: tab.Version(), Chosen: answer.Query(r, "project")}
 	s.Node.View(func(v *state.State) {
 		page.Tab.Projects, _ = listProjects(v, maxProjects)

@@ -25,7 +25,7 @@ type Config struct {
 	Downloads *download.Offer                            // the files that /give offers; may be nil
 	Lending   func(reader task.Key) protocol.LendingView // returns the figures for /partners
 	Waits     func() protocol.WaitsView
-	BOINC     interface{ Enabled() bool } // may be set after New, but before the first request
+	BOINC     gateway // may be set after New, but before the first request
 
 	SeesDetails func(*http.Request) bool // reports whether a visitor may see the operator's details about the nodes
 }
@@ -38,6 +38,12 @@ type Site struct {
 	tables  tables
 	summary summary.Reader
 	live    *feed
+}
+
+// gateway serves BOINC clients.
+type gateway interface {
+	Enabled() bool
+	MovedURL() string
 }
 
 // New returns a Site.

@@ -75,7 +75,7 @@ func (c *benchBOINCCommand) Run(a *terminal.Terminal) error {
 	if err := terminal.InRange("--seconds", int64(c.Seconds), 1, 600, "s"); err != nil {
 		return err
 	}
-	p, done, err := startBOINCProject(a)
+	p, done, err := startBOINCProject(a, true)
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ import (
 )
 
 type benchBOINCClientCommand struct {
-	Story string `arg:"" enum:"attach,volunteer,profile,programs,primes,faults,kills" help:"Scenario to run: ${enum}."`
+	Story string `arg:"" enum:"attach,volunteer,profile,programs,primes,faults,kills,move" help:"Scenario to run: ${enum}."`
 	Kills int    `help:"Number of kills in the kills scenario." default:"20"`
 	Seed  uint64 `help:"Random seed for timing and victims in the kills scenario; 0: use the clock." default:"0"`
 }
@@ -46,6 +46,7 @@ Starts three coordinators on this machine, and attaches BOINC's own client with 
     primes     the example primes, each task once by BOINC and once by Sheaf's client
     faults     the same while the leader is killed, and while a backup is restored
     kills      kills clients, applications and leaders, and counts what is lost
+    move       the cluster takes over the address, accounts and credit of an old server
 
 Exit code 3 if a result is lost or credited twice, or if a root is wrong.`
 }
@@ -81,14 +82,14 @@ func (c *benchBOINCClientCommand) Run(a *terminal.Terminal) error {
 	if c.Seed == 0 {
 		c.Seed = uint64(time.Now().UnixNano())
 	}
-	p, done, err := startBOINCProject(a)
+	p, done, err := startBOINCProject(a, c.Story != "move")
 	if err != nil {
 		return err
 	}
 	defer done()
 	s, began := &boincStory{boincProject: p, shown: -1, result: boincClientResult{Story: c.Story}}, time.Now()
 	err = map[string]func(context.Context) error{
-		"attach": s.firstCredit, "volunteer": s.volunteer, "profile": s.profile, "programs": s.programs,
+		"attach": s.firstCredit, "volunteer": s.volunteer, "profile": s.profile, "programs": s.programs, "move": s.move,
 		"primes": func(ctx context.Context) error { return s.primes(ctx, false) },
 		"faults": func(ctx context.Context) error { return s.primes(ctx, true) },
 		"kills": func(ctx context.Context) error {

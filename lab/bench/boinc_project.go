@@ -21,25 +21,29 @@ type boincProject struct {
 	*processes.Cluster
 }
 
-// startBOINCProject signs this program, and starts coordinators with it. The second result ends all.
-func startBOINCProject(a *terminal.Terminal) (*boincProject, func(), error) {
+// startBOINCProject starts coordinators, which serve this program to BOINC clients if enabled is set. The second result
+// ends all.
+func startBOINCProject(a *terminal.Terminal, enabled bool) (*boincProject, func(), error) {
 	f, remove, err := processes.Temporary(a, "", "sheaf-boinc-")
 	if err != nil {
 		return nil, nil, err
 	}
 	f.HTTP.Timeout = time.Minute // the stories run beside other work
 	p := &boincProject{Terminal: a, Cluster: f}
-	if err := p.start(a.Context); err != nil {
+	if err := p.start(a.Context, enabled); err != nil {
 		remove()
 		return nil, nil, err
 	}
 	return p, remove, nil
 }
 
-func (p *boincProject) start(ctx context.Context) error {
-	p.Say("Starting three coordinators with --boinc")
+func (p *boincProject) start(ctx context.Context, enabled bool) error {
+	p.Say("Starting three coordinators")
 	if err := os.CopyFS(filepath.Join(p.Dir, "examples"), examples.Files()); err != nil {
 		return err
+	}
+	if !enabled {
+		return p.AddCoordinators(ctx, 3)
 	}
 	if _, err := p.Command(ctx, "operator", "boinc", "sign", "signed", "--key", "boinc.key"); err != nil {
 		return err

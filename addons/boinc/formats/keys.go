@@ -134,12 +134,48 @@ func (keys Keys) Encode() (b []byte) {
 	return b
 }
 
-// DecodeKeys reads a key file.
+// keyNumbers returns the bytes in a key file that BOINC's crypt_prog wrote, however its lines end.
+func keyNumbers(file []byte, size int) ([]byte, bool) {
+	text, ok := strings.CutPrefix(strings.Join(strings.Fields(strings.TrimPrefix(string(file), "\ufeff")), "\n"), keyHead)
+	numbers, isHex := parseHexLines(text, size)
+	return numbers, ok && isHex
+}
+
+// DecodePublicKey reads a BOINC project's code_sign_public.
+func DecodePublicKey(file []byte) (PublicKey, error) {
+	numbers, ok := keyNumbers(file, 2*keyBytes)
+	if !ok {
+		return "", malformed("not a BOINC public key")
+	}
+	return PublicKey(keyHead + hexLines(numbers)), nil
+}
+
+// decodeBOINCKey reads the numbers of a code_sign_private: the modulus, both exponents, both primes, and three that follow
+// from those.
+func decodeBOINCKey(numbers []byte) (Keys, error) {
+	next := func(size int) *big.Int {
+		n := new(big.Int).SetBytes(numbers[:size])
+		numbers = numbers[size:]
+		return n
+	}
+	k := &rsa.PrivateKey{PublicKey: rsa.PublicKey{N: next(keyBytes), E: int(next(keyBytes).Int64())}}
+	k.D, k.Primes = next(keyBytes), []*big.Int{next(keyBytes / 2), next(keyBytes / 2)}
+	k.Precompute()
+	if k.N.BitLen() != keyBits || k.Validate() != nil {
+		return nil, malformed("the key's numbers do not fit together")
+	}
+	return Keys{{k}}, nil
+}
+
+// DecodeKeys reads a key file, or a BOINC project's code_sign_private.
 func DecodeKeys(b []byte) (keys Keys, err error) {
+	if numbers, ok := keyNumbers(b, 3*keyBytes+5*keyBytes/2); ok {
+		return decodeBOINCKey(numbers)
+	}
 	for len(keys) == 0 || len(bytes.TrimSpace(b)) > 0 {
 		var block *pem.Block
 		if block, b = pem.Decode(b); block == nil || block.Type != keyBlock || len(keys) == MaxKeys {
-			return nil, malformed("expected 1 to %d PEM blocks of type %s", MaxKeys, keyBlock)
+			return nil, malformed("expected 1 to %d PEM blocks of type %s, or BOINC's code_sign_private", MaxKeys, keyBlock)
 		}
 		if len(block.Bytes) > 8*keyBytes {
 			return nil, malformed("a key is larger than the %d bits that BOINC supports", keyBits)

@@ -19,6 +19,23 @@ func must[T any](v T, err error) T {
 
 const linux, windows Platform = "x86_64-pc-linux-gnu", "windows_x86_64"
 
+// The keys in testdata were made by BOINC's crypt_prog.
+func TestBOINCsOwnKeys(t *testing.T) {
+	private, public := string(must(os.ReadFile("testdata/code_sign_private"))), must(os.ReadFile("testdata/code_sign_public"))
+	want := must(DecodePublicKey(public))
+	for _, text := range []string{private, "\ufeff" + strings.ReplaceAll(private, "\n", "\r\n")} {
+		key := must(DecodeKeys([]byte(text)))[0]
+		if err := want.Verify(want.MD5(), must(key.Sign(want.MD5()))); err != nil || string(key.Public())+"\n" != string(public) {
+			t.Errorf("got the key %s, and %v", key.Public(), err)
+		}
+	}
+	for _, text := range []string{string(public), private[:len(private)-70], strings.Replace(private, "10001", "10003", 1)} {
+		if _, err := DecodeKeys([]byte(text)); !errors.Is(err, ErrMalformed) {
+			t.Errorf("a damaged key gives %v", err)
+		}
+	}
+}
+
 func TestSignaturesInBOINCsText(t *testing.T) {
 	key, sum := must(NewKey()), must(SumMD5(strings.NewReader("abc")))
 	public, signature := key.Public(), must(key.Sign(sum))
@@ -89,10 +106,15 @@ func FuzzKeysAndList(f *testing.F) {
 	dir, keys := f.TempDir(), Keys{must(NewKey()), must(NewKey())}
 	must(Sign(f.Context(), dir, keys, []Program{{Platform: linux}}))
 	f.Add(keys.Encode())
+	f.Add(must(os.ReadFile("testdata/code_sign_private")))
+	f.Add(must(os.ReadFile("testdata/code_sign_public")))
 	f.Add(must(os.ReadFile(filepath.Join(dir, ListName))))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if keys, err := DecodeKeys(b); err == nil && !strings.HasPrefix(string(keys[0].Public()), keyHead) {
 			t.Error("a key without its size")
+		}
+		if key, err := DecodePublicKey(b); err == nil && must(DecodePublicKey([]byte(key))) != key {
+			t.Error("a public key changes when it is read again")
 		}
 		if a, err := DecodeList(b); err == nil && !filepath.IsLocal(a.Versions[0].File) {
 			t.Errorf("it lists %q", a.Versions[0].File)

@@ -30,14 +30,18 @@ type credentials struct {
 // minPassword is how many characters BOINC Manager and the pages ask for.
 const minPassword = 8
 
-// parseEmail lowers letters as BOINC does, those of ASCII alone: the password's hash depends on it.
-func parseEmail(text string) (string, error) {
-	email := strings.Map(func(r rune) rune {
+// lowerASCII lowers the letters of an email address as BOINC does. The password's hash depends on that.
+func lowerASCII(text string) string {
+	return strings.Map(func(r rune) rune {
 		if r > unicode.MaxASCII {
 			return r
 		}
 		return unicode.ToLower(r)
 	}, strings.TrimSpace(text))
+}
+
+func parseEmail(text string) (string, error) {
+	email := lowerASCII(text)
 	local, domain, _ := strings.Cut(email, "@")
 	odd := func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
 	if local == "" || !strings.Contains(domain, ".") || len(email) > 254 || strings.ContainsFunc(email, odd) {
@@ -70,7 +74,10 @@ func parseCredentials(email, passwordHash string) (c credentials, err error) {
 	return c, err
 }
 
-func (c credentials) emailHash() state.BoincHash { return md5.Sum([]byte(c.email)) }
+// EmailHash is all that a cluster keeps of an email address.
+func EmailHash(email string) state.BoincHash { return md5.Sum([]byte(lowerASCII(email))) }
+
+func (c credentials) emailHash() state.BoincHash { return EmailHash(c.email) }
 
 // publicID is the id by which statistics sites know a person in all projects.
 func (c credentials) publicID(crossProject state.BoincHash) state.BoincHash {
@@ -84,17 +91,21 @@ func random16() (b [16]byte) {
 
 // mask seals an authenticator under a password, or opens it. Whether it was the right password shows in the key that
 // follows. Logins in the state depend on these parameters of Argon2id, which are OWASP's.
-func (s *Server) mask(ctx context.Context, secret [16]byte, password state.BoincHash, salt [16]byte) (masked [16]byte, err error) {
+func (s *Server) mask(ctx context.Context, secret [16]byte, password state.BoincHash, login state.BoincLogin) (masked [16]byte, err error) {
 	const passes, kibibytes, lanes = 2, 19 << 10, 1
 	err = s.limits.alone(ctx, func() {
-		subtle.XORBytes(masked[:], secret[:], argon2.IDKey(password[:], salt[:], passes, kibibytes, lanes, uint32(len(secret))))
+		if login.Cost > 0 {
+			masked = bcrypt(password, login.Salt, login.Cost).mask(secret)
+			return
+		}
+		subtle.XORBytes(masked[:], secret[:], argon2.IDKey(password[:], login.Salt[:], passes, kibibytes, lanes, uint32(len(secret))))
 	})
 	return masked, err
 }
 
 func (s *Server) seal(ctx context.Context, a Authenticator, email, password state.BoincHash) (login state.BoincLogin, err error) {
 	login = state.BoincLogin{Email: email, Salt: random16()}
-	login.Sealed, err = s.mask(ctx, a, password, login.Salt)
+	login.Sealed, err = s.mask(ctx, a, password, login)
 	return login, err
 }
 
@@ -118,7 +129,7 @@ func (s *Server) ownerByKey(key task.Key) (o owner, ok bool) {
 // ownerOf finds an account by what BOINC calls its key. That has 128 random bits, so guessing needs no limit.
 func (s *Server) ownerOf(accountKey string) (owner, error) {
 	accountKey = strings.TrimSpace(accountKey)
-	if _, weak := parseWeakKey(accountKey); weak {
+	if isWeakKey(accountKey) {
 		return owner{}, deny(errorNoAccount, "This is a weak account key, which can only attach computers. Use the full account key or the password.")
 	}
 	if a, ok := ParseAuthenticator(accountKey); ok {
@@ -167,7 +178,7 @@ func (s *Server) unseal(ctx context.Context, o owner, c credentials, wrong error
 	if err := s.limits.guesses.take(o.Login.Email); err != nil {
 		return owner{}, err
 	}
-	o.authenticator, err = s.mask(ctx, o.Login.Sealed, c.password, o.Login.Salt)
+	o.authenticator, err = s.mask(ctx, o.Login.Sealed, c.password, o.Login)
 	if err == nil && protocol.PublicKey(o.authenticator.AccountKey()) != o.key {
 		return owner{}, wrong
 	}
@@ -239,9 +250,9 @@ func (s *Server) newAccount(r *http.Request, q signUp) (o owner, existed bool, e
 // maxUserName is how many bytes of a name the list of volunteers takes.
 const maxUserName = 64
 
-// userName makes a name fit. BOINC Manager sends the one that the system has for its user, who cannot type another, so
+// UserName makes a name fit. BOINC Manager sends the one that the system has for its user, who cannot type another, so
 // a refusal would leave them without an account. Where it is not UTF-8 it is ISO 8859-1, BOINC's own encoding.
-func userName(text string) string {
+func UserName(text string) string {
 	runes := []rune(text)
 	if !utf8.ValidString(text) {
 		runes = runes[:0]

@@ -74,12 +74,19 @@ func (s *Server) applicationView() (v protocol.BOINCApplication) {
 	if a := s.application(); a != nil {
 		v.List = string(a.List())
 	}
+	v.MovedURL, v.MovedKey = s.MovedURL(), s.origin().CodeKey
 	return v
 }
 
 // CheckApplication returns the programs of a list, or why attached clients could not use it.
 func (s *Server) CheckApplication(ctx context.Context, p *protocol.BOINCApplication) (programs []task.Digest, err error) {
-	list, current := p.List, s.application()
+	list, current, origin := p.List, s.application(), s.origin()
+	if moving(origin) {
+		return nil, protocol.Refuse(protocol.CodeConflict, "%v", errMoving)
+	}
+	if p.StartOver || current != nil { // the old server's key counts only for the first application
+		origin.CodeKey = ""
+	}
 	if p.StartOver {
 		current = nil
 	}
@@ -90,7 +97,7 @@ func (s *Server) CheckApplication(ctx context.Context, p *protocol.BOINCApplicat
 	s.Node.View(func(st *state.State) { members = views.Members(st) })
 	a, err := formats.DecodeList([]byte(list))
 	if err == nil {
-		err = cmp.Or(CheckMembers(members), a.CheckReplaces(current))
+		err = cmp.Or(CheckMembers(members), a.CheckReplaces(current), checkTrusted(origin, a))
 	}
 	if err != nil {
 		return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)

@@ -5,6 +5,9 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // Authenticator is the secret by which a BOINC client proves its account. The keys of that account and of its hosts
@@ -28,6 +31,11 @@ func (a Authenticator) AccountKey() ed25519.PrivateKey { return a.key("account",
 
 // HostKey is the key of the account's host with a number.
 func (a Authenticator) HostKey(number uint64) ed25519.PrivateKey { return a.key("host", number) }
+
+// ImportedHostKey is the public key of the account's host that had an ID on the old server.
+func (a Authenticator) ImportedHostKey(id uint32) task.Key {
+	return protocol.PublicKey(a.key("imported host", uint64(id)))
+}
 
 func (a Authenticator) key(purpose string, number uint64) ed25519.PrivateKey {
 	seed := a.Derive(purpose, number)

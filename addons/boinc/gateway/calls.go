@@ -33,6 +33,8 @@ func (s *Server) accountsOpen() (err error) {
 		switch c := st.Cluster(); {
 		case c.ID.IsZero():
 			err = deny(errorDown, "This server is just starting. Try again in a minute.")
+		case moving(st.Boinc.Origin()):
+			err = deny(errorDown, "The project is moving to a new server. Try again later.")
 		case c.Policy.BoincOff:
 			err = deny(errorDown, "The operators have switched BOINC off here.")
 		}
@@ -114,7 +116,7 @@ func (s *Server) existsCall(x *writer, r *http.Request, form url.Values) error {
 // createCall makes an account. boinccmd and some account managers show no terms and send no consent_flag: their users
 // accept the terms as they are now.
 func (s *Server) createCall(x *writer, r *http.Request, form url.Values) (err error) {
-	q := signUp{name: userName(form.Get("user_name")), invitation: form.Get("invite_code"), terms: maxInTerms}
+	q := signUp{name: UserName(form.Get("user_name")), invitation: form.Get("invite_code"), terms: maxInTerms}
 	if q.credentials, err = parseCredentials(form.Get("email_addr"), form.Get("passwd_hash")); err != nil {
 		return err
 	}

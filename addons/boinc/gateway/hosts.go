@@ -68,12 +68,14 @@ func (t *turns) take(ctx context.Context, id task.HostID) (done func(), err erro
 
 // identify finds the host of a request, by BOINC's rules. One that attaches is known again by its host_cpid. One whose
 // rpc_seqno went back is a copy of another's folder, and becomes a host of its own. With a weak key, only the hostToken
-// identifies a host.
+// identifies a host. An imported host enrols when it first calls, and keeps its number.
 func (s *Server) identify(r *http.Request, c *contact) error {
 	var copyOf task.HostID
+	var imported task.Key
 	s.Node.View(func(st *state.State) {
-		id := c.request.host
-		if id == 0 || int(id) > st.HostCount() || st.Host(id).Account != c.account {
+		id := c.request.host.of(st, c.account)
+		if id == 0 {
+			imported = st.Boinc.HostByOldID(uint32(c.request.host))
 			return // also after a restore from a backup that is older than the host
 		}
 		key := st.Host(id).Key
@@ -92,6 +94,9 @@ func (s *Server) identify(r *http.Request, c *contact) error {
 	c.seqno = 0 // as the client's will be, when it hears of its host
 	if c.weak {
 		return s.enrolWeak(r, c)
+	}
+	if !imported.IsZero() && imported == c.secret.ImportedHostKey(uint32(c.request.host)) {
+		return s.enrol(r.Context(), c, imported)
 	}
 	mark := task.Sum(fmt.Appendf(nil, "%d %s", copyOf, c.cpid))
 	return s.enrol(r.Context(), c, protocol.PublicKey(c.secret.HostKey(binary.BigEndian.Uint64(mark[:]))))

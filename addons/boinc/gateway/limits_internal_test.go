@@ -55,8 +55,8 @@ func FuzzCredentials(f *testing.F) {
 		if again, _ := parseCredentials(c.email, hash); err == nil && again != c {
 			t.Errorf("%q is read as %q, and that as %q", email, c.email, again.email)
 		}
-		if name := userName(email); len(name) > maxUserName || userName(name) != name {
-			t.Errorf("as a name, %q becomes %q, and that %q", email, name, userName(name))
+		if name := UserName(email); len(name) > maxUserName || UserName(name) != name {
+			t.Errorf("as a name, %q becomes %q, and that %q", email, name, UserName(name))
 		}
 	})
 }

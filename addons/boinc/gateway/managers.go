@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // Account managers act for a volunteer, with the account's key. What has no meaning here is refused by name, so that
@@ -28,11 +27,11 @@ func (s *Server) getInfoCall(x *writer, _ *http.Request, form url.Values) error 
 	x.flag("success")
 	s.Node.View(func(st *state.State) {
 		a := st.Account(o.Account)
-		x.integer("id", int64(o.Account))
+		x.integer("id", userID(st, &o.BoincAccount))
 		x.text("name", a.Name)
 		x.hash("cpid", o.Public)
 		x.integer("create_time", unixTime(a.Created))
-		x.integer("teamid", teamID(a.Team))
+		x.integer("teamid", teamID(st, a.Team))
 	})
 	x.text("weak_auth", newWeakKey(o).text())
 	x.integer("has_profile", 0)
@@ -47,11 +46,11 @@ func (s *Server) setInfoCall(x *writer, r *http.Request, form url.Values) error 
 	if err != nil {
 		return err
 	}
-	change := &state.ChangeBoincAccount{Key: o.key, Name: userName(form.Get("name"))}
+	change := &state.ChangeBoincAccount{Key: o.key, Name: UserName(form.Get("name"))}
 	if form.Get("name") != "" {
 		err = checkUserName(change.Name)
 	}
-	if err == nil && form.Get("teamid") != "" { // finding a team reads all accounts, also when nothing changes
+	if err == nil && form.Get("teamid") != "" { // finding a team reads all teams, also when nothing changes
 		err = s.limits.changes.take(o.key)
 	}
 	if err != nil {
@@ -78,7 +77,7 @@ func (s *Server) setInfoCall(x *writer, r *http.Request, form url.Values) error 
 func refuseUnkept(form url.Values) error {
 	for _, field := range []string{"country", "postal_code", "url", "global_prefs", "project_prefs", "venue", "show_hosts"} {
 		if form.Get(field) != "" {
-			return deny(errorOther, "This project does not store %s, so nothing was changed. Send the request without that field.", field)
+			return deny(errorOther, "%s cannot be set in this project, so nothing was changed. Send the request without that field.", field)
 		}
 	}
 	if form.Get("send_email") == "1" {
@@ -110,9 +109,9 @@ func listingIn(form url.Values, st *state.State, a *state.Account) (*state.Boinc
 	switch consent, yes := form.Get("consent_name"), form.Get("consent_flag") == "1"; {
 	case consent == "STATSEXPORT" && yes:
 		listing.Listed = true
-	case consent == "STATSEXPORT":
+	case consent == "STATSEXPORT" && was.Listed:
 		listing = state.BoincListing{}
-	case consent != "" && (consent != "ENROLL" || !yes):
+	case consent != "" && consent != "STATSEXPORT" && (consent != "ENROLL" || !yes):
 		return nil, deny(errorOther, "Only the STATSEXPORT consent can be changed here. To leave, close the account on the account page.")
 	}
 	if id := form.Get("teamid"); id != "" {
@@ -120,21 +119,27 @@ func listingIn(form url.Values, st *state.State, a *state.Account) (*state.Boinc
 		switch {
 		case listing.Team == "" && id != "0":
 			return nil, deny(errorNoAccount, "No team has the id %.20q.", id)
-		case listing.Team != "" && !listing.Listed:
+		case listing.Team != "" && !listing.Listed && listing != was:
 			return nil, deny(errorNoConsent, "Only a publicly listed account can join a team. Consent to STATSEXPORT first.")
 		}
 	}
 	if listing == was {
 		return nil, nil
 	}
+	if t := st.Boinc.ImportedTeam(listing.Team); t != nil { // it may have no member who knows its spelling
+		listing.TeamName = t.Name
+	}
 	return &listing, nil
 }
 
 func teamWithID(st *state.State, id string) string {
 	n, _ := strconv.ParseInt(id, 10, 32) // what is no number is no team's
-	for account, a := range st.Registry.ListedAccounts(1) {
-		if _, boinc := st.Boinc.ByID(account); boinc && teamID(a.Team) == n {
-			return a.Team
+	if t := st.Boinc.TeamByOldID(uint32(n)); t != nil {
+		return t.Key
+	}
+	for key := range st.Registry.TeamKeys() {
+		if st.Boinc.ImportedTeam(key) == nil && teamID(st, key) == n {
+			return key
 		}
 	}
 	return ""
@@ -148,9 +153,7 @@ func (s *Server) setHostInfoCall(x *writer, _ *http.Request, form url.Values) er
 	}
 	id, _ := strconv.ParseUint(form.Get("hostid"), 10, 31) // 0 is nobody's
 	var own bool
-	s.Node.View(func(st *state.State) {
-		own = int(id) <= st.HostCount() && st.Host(task.HostID(id)).Account == o.Account
-	})
+	s.Node.View(func(st *state.State) { own = hostNumber(id).of(st, o.Account) != 0 })
 	switch {
 	case !own:
 		return deny(errorNoAccount, "This account has no host with that hostid.")

@@ -81,7 +81,7 @@ func newCredentials(form url.Values) (credentials, error) {
 }
 
 func (s *Server) submitSignUp(r *http.Request, form url.Values) (_ *web.BoincAccount, err error) {
-	q := signUp{name: userName(form.Get("name")), invitation: strings.TrimSpace(form.Get("invitation"))}
+	q := signUp{name: UserName(form.Get("name")), invitation: strings.TrimSpace(form.Get("invitation"))}
 	if q.credentials, err = newCredentials(form); err != nil {
 		return nil, err
 	}
@@ -154,7 +154,7 @@ func (s *Server) submitAccount(r *http.Request, form url.Values) (*web.BoincAcco
 		c, err = chosenProjects(o.key, form)
 		done = "Your choice is saved. It applies to all tasks that your computers get from now on."
 	case "listing":
-		c, err = chosenListing(o.key, form)
+		c, err = s.chosenListing(o, form)
 		done = "Your name and listing are saved."
 	case "close":
 		c = &state.CloseBoincAccount{Key: o.key}
@@ -186,15 +186,18 @@ func chosenProjects(key task.Key, form url.Values) (_ state.Command, err error) 
 	return &state.ChangeBoincAccount{Key: key, Consent: &consent}, nil
 }
 
-func chosenListing(key task.Key, form url.Values) (state.Command, error) {
-	c := &state.ChangeBoincAccount{Key: key, Name: userName(form.Get("name")), Listing: &state.BoincListing{Listed: form.Has("listed")}}
-	if c.Listing.Listed {
-		var err error
-		c.Listing.Team, c.Listing.TeamName, err = content.ParseTeam(strings.TrimSpace(form.Get("team")))
-		if err != nil {
-			return nil, deny(errorName, "A team name can have up to %d printable characters, and needs a letter or a digit.", protocol.MaxNameLength)
-		}
+func (s *Server) chosenListing(o owner, form url.Values) (state.Command, error) {
+	c := &state.ChangeBoincAccount{Key: o.key, Name: UserName(form.Get("name")), Listing: &state.BoincListing{Listed: form.Has("listed")}}
+	team, name, err := content.ParseTeam(strings.TrimSpace(form.Get("team")))
+	if err != nil && c.Listing.Listed {
+		return nil, deny(errorName, "A team name can have up to %d printable characters, and needs a letter or a digit.", protocol.MaxNameLength)
 	}
+	s.Node.View(func(st *state.State) {
+		// An imported account can be in a team without being listed, and may stay there.
+		if a := st.Account(o.Account); c.Listing.Listed || a.Listed == "" && a.Team == team {
+			c.Listing.Team, c.Listing.TeamName = team, name
+		}
+	})
 	return c, checkUserName(c.Name)
 }
 
@@ -205,10 +208,10 @@ func (s *Server) accountPage(id task.AccountID, pass, done string) *web.BoincAcc
 		if !ok {
 			return
 		}
-		a, credit := st.Account(id), st.Boinc.Credit(id)
+		a, credit := st.Account(id), userCredit(st, b, st.Boinc.Credit(id))
 		*page = web.BoincAccount{
 			Pass: pass, Done: done, Name: a.Name, Listed: a.Listed != "", Team: st.Registry.TeamName(a.Team), PublicID: b.Public,
-			Credit: cobblestones(credit.Total), Recent: cobblestones(credit.Recent),
+			Credit: cobblestones(credit.Total), Recent: cobblestones(credit.Recent), Imported: cobblestones(b.Imported.Total),
 			LastProject: min(st.Boinc.LastProject(), b.Asked+maxInTerms),
 		}
 		if a.Ban.Holds(now) {
@@ -221,10 +224,11 @@ func (s *Server) accountPage(id task.AccountID, pass, done string) *web.BoincAcc
 		}
 		st.Boinc.Hosts(id, func(id task.HostID, c state.BoincCredit) {
 			h := st.Host(id)
-			page.Hosts = append(page.Hosts, web.BoincHost{Name: h.Name, System: h.Facts.OS + "/" + h.Facts.Arch, Seen: h.Seen, Valid: h.Valid, Credit: cobblestones(c.Total)})
+			page.Hosts = append(page.Hosts, web.BoincHost{Name: h.Name, System: h.Facts.OS + "/" + h.Facts.Arch, Seen: h.Seen, Valid: h.Valid, Credit: cobblestones(hostCredit(st, id, c).Total)})
 			page.Valid += h.Valid
 		})
 	})
+	page.MovedURL = s.MovedURL()
 	slices.SortStableFunc(page.Hosts, func(a, b web.BoincHost) int { return cmp.Compare(b.Seen, a.Seen) })
 	page.Computers, page.Hosts = len(page.Hosts), page.Hosts[:min(len(page.Hosts), maxHostsShown)]
 	return page

@@ -37,7 +37,7 @@ func label(text string, maxBytes int) string {
 // projectName is the cluster's name. The default differs between clusters, because a client with two projects of the
 // same name advises detaching one.
 func projectName(st *state.State) string {
-	if name := st.Cluster().Name(); name != "" {
+	if name := cmp.Or(st.Cluster().Name(), st.Boinc.Origin().Name); name != "" {
 		return label(name, maxNameBytes)
 	}
 	return fmt.Sprintf("Sheaf %.6s", st.Cluster().ID)

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -114,7 +115,7 @@ func (s *Server) serveProjectConfig(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	x.open("project_config")
-	if master := s.masterURL(r); master != "" {
+	if master := cmp.Or(s.MovedURL(), s.masterURL(r)); master != "" {
 		x.text("master_url", master)
 	}
 	x.integer("min_passwd_length", minPassword)

@@ -85,8 +85,9 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 	if !c.weak { // a shared account has too many hosts to add up for each request
 		credit = st.Boinc.Credit(c.account)
 	}
+	credit, own = userCredit(st, b, credit), hostCredit(st, c.host.id, own)
 	x.text("project_name", projectName(st))
-	x.integer("userid", int64(c.account))
+	x.integer("userid", userID(st, b))
 	x.text("user_name", a.Name)
 	x.text("team_name", st.Registry.TeamName(a.Team))
 	x.decimal("user_total_credit", cobblestones(credit.Total))
@@ -99,8 +100,8 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 	x.hash("email_hash", email)
 	x.hash("cross_project_id", crossProject)
 	x.hash("external_cpid", b.Public)
-	if c.host.id != c.request.host { // the client begins its rpc_seqno again when it reads this
-		x.integer("hostid", int64(c.host.id))
+	if number := numberOf(st, c.host.id); number != c.request.host { // the client begins its rpc_seqno again when it reads this
+		x.integer("hostid", int64(number))
 	}
 	x.decimal("host_total_credit", cobblestones(own.Total))
 	x.decimal("host_expavg_credit", cobblestones(own.Recent))

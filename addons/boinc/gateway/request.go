@@ -9,7 +9,6 @@ import (
 	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // Limits of a scheduler request.
@@ -23,7 +22,7 @@ const (
 // request is what the scheduler needs of a scheduler_request. Its byte slices share the body's memory.
 type request struct {
 	authenticator string
-	host          task.HostID // 0: the client has just attached
+	host          hostNumber
 	seqno         uint64
 	version       [3]uint64 // of the client
 	platforms     []formats.Platform
@@ -74,7 +73,7 @@ func (q *request) read(e element) (err error) {
 	case "hostid":
 		var id uint64
 		id, err = e.integer()
-		q.host = task.HostID(id)
+		q.host = hostNumber(id)
 	case "rpc_seqno":
 		q.seqno, err = e.integer()
 	case "core_client_major_version":

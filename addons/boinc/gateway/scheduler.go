@@ -79,6 +79,9 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 	if c.version[0] < oldestClient {
 		return errOldClient
 	}
+	if moving(s.origin()) {
+		return errMoving
+	}
 	err := s.authenticate(ctx, c)
 	if err != nil {
 		return err
@@ -115,11 +118,10 @@ func (s *Server) authenticate(ctx context.Context, c *contact) error {
 		c.secret, c.accountKey = secret, key
 		return nil
 	}
-	key, ok := parseWeakKey(c.authenticator)
-	if !ok {
+	if !isWeakKey(c.authenticator) {
 		return errAccountKey
 	}
-	account, ok := s.verifyWeakKey(key)
+	account, ok := s.verifyWeakKey(c.authenticator)
 	if !ok {
 		return s.unknownKey(ctx, errWeakKey)
 	}

@@ -218,7 +218,7 @@ func TestBadSchedulerRequests(t *testing.T) {
 			{set(good, "p_ncpus", "two"), []string{"p_ncpus is"}},
 			{theirs, []string{"Invalid or missing account key", "<request_delay>3600", "not <result_ack>"}},
 			{set(good, "core_client_major_version", "5"), []string{"BOINC 7.0 or later", "not <workunit>", "not <result_ack>"}},
-			{set(good, "authenticator", "1_"+strings.Repeat("a", 32)), []string{"Invalid or missing account key", "not <result_ack>"}}, // another project's weak key
+			{set(good, "authenticator", "1_"+strings.Repeat("a", 32)), []string{"weak account key is not valid", "not <result_ack>"}}, // another project's weak key
 			{good, []string{"<result_ack>\n<name>first_1_0<", "<result_abort>\n<name>first_2_0<", "<workunit>", "not <code_sign_key>", "&lt;Ada&gt; &amp; &quot;愛&quot;"}},
 			{set(good, "core_client_major_version", "99") + "<more/>", []string{"<workunit>"}},
 			{set(good, "domain_name", `<b> & "愛" `+strings.Repeat("é", 500)+"\x01"), []string{"<workunit>"}},

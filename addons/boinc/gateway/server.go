@@ -120,7 +120,7 @@ func (s *Server) routes() map[string]http.HandlerFunc {
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	s.mux.ServeHTTP(w, r)
+	s.mux.ServeHTTP(w, s.fromOldAddress(r))
 }
 
 // AcceptDoubleSlashes serves "//NAME.php" like "/NAME.php". BOINC's PHP library builds such paths and follows no redirect,
@@ -128,8 +128,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func AcceptDoubleSlashes(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, ".php") && strings.Contains(r.URL.Path, "//") {
-			r = r.Clone(r.Context())
-			r.URL.Path, r.URL.RawPath = strings.ReplaceAll(r.URL.Path, "//", "/"), ""
+			r = withPath(r, strings.ReplaceAll(r.URL.Path, "//", "/"))
 		}
 		next.ServeHTTP(w, r)
 	})

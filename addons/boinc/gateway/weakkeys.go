@@ -35,6 +35,12 @@ func (k weakKey) text() string {
 	return fmt.Sprintf("%d_%s", k.account, protocol.EncodeSignature(k.signature[:]))
 }
 
+// isWeakKey reports whether a text has the form of one of Sheaf's weak keys, or of one from a BOINC server.
+func isWeakKey(text string) bool {
+	_, own := parseWeakKey(text)
+	return own || oldWeakKeyOwner(text) != 0
+}
+
 func parseWeakKey(text string) (_ weakKey, ok bool) {
 	number, encoded, _ := strings.Cut(text, "_")
 	signature := protocol.DecodeSignature(encoded)
@@ -46,7 +52,11 @@ func parseWeakKey(text string) (_ weakKey, ok bool) {
 }
 
 // verifyWeakKey returns the public key of a weak key's account, and false if the weak key is forged or revoked.
-func (s *Server) verifyWeakKey(k weakKey) (account task.Key, ok bool) {
+func (s *Server) verifyWeakKey(text string) (account task.Key, ok bool) {
+	k, ok := parseWeakKey(text)
+	if !ok {
+		return s.verifyOldWeakKey(text)
+	}
 	var message []byte
 	s.Node.View(func(st *state.State) {
 		if b, open := st.Boinc.ByID(k.account); open {

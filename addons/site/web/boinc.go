@@ -39,6 +39,7 @@ type BoincAccount struct {
 	AccountKey    string // only right after the log-in
 	WeakKey       string // likewise
 	Done, Problem string // what came of the last form
+	MovedURL      string // see Give
 
 	Name, Team     string
 	Listed         bool
@@ -46,7 +47,8 @@ type BoincAccount struct {
 	BannedUntil    task.Millis
 	BanReason      string
 	Credit, Recent float64
-	Valid          uint64 // results
+	Imported       float64 // the part of Credit that came from the project's old server
+	Valid          uint64  // results
 	Computers      int
 	Hosts          []BoincHost    // those seen last
 	Projects       []BoincProject // the newest first

@@ -22,6 +22,7 @@ type Give struct {
 	Pin       task.Digest // of the key in this node's certificate; zero if it needs none
 	UserAgent string      // of the visitor's browser
 	BOINC     bool        // its clients can attach
+	MovedURL  string      // the address that they use, if a BOINC project has moved here
 }
 
 // Tab is the offer to compute in the visitor's tab.

@@ -60,7 +60,7 @@ func (a Addons) Attach(core addon.Core) addon.Hooks {
 	cfg.API = website.AdmitTabs(core.API)
 	boinc := gateway.New(cfg)
 	website.BOINC = boinc
-	commands := []requests.Preparers{content.Preparers(core), terms.Preparers(core)}
+	commands := []requests.Preparers{content.Preparers(core), terms.Preparers(core), boinc.Preparers()}
 
 	hooks := addon.Hooks{
 		Routes:  []answer.Routes{website.Routes(), lending.Routes(), forecaster.Routes(), boinc.APIRoutes(), backupapi.Routes(core)},

@@ -1,0 +1,10 @@
+# shellcheck shell=bash
+# A cluster replaces a BOINC project's server.
+
+check long clients "$NODE $HARNESS" go:addons/boinc lab/boinctest
+clients() {
+  need boinc-client
+  need_sheaf
+  step "BOINC's own clients carry on, one with an account key and one with a weak key"
+  "$BUILT/sheaf" bench boinc-client move
+}
