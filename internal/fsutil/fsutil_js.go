@@ -12,6 +12,8 @@ func openLocked(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 }
 
+func closeLocked(f *os.File) error { return f.Close() }
+
 // IsNoSpace reports whether err says that the site's share of the browser's storage is used up.
 func IsNoSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) }
 

@@ -35,6 +35,11 @@ func openLocked(path string) (*os.File, error) {
 	}
 }
 
+// closeLocked unlocks the file first. A child that another goroutine has just forked shares the lock until its exec.
+func closeLocked(f *os.File) error {
+	return errors.Join(syscall.Flock(int(f.Fd()), syscall.LOCK_UN), f.Close())
+}
+
 func flock(f *os.File) error {
 	for {
 		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)

@@ -28,6 +28,8 @@ func openLocked(path string) (f *os.File, err error) {
 	return f, err
 }
 
+func closeLocked(f *os.File) error { return f.Close() }
+
 func openAgainstWriters(path string, access uint32) (*os.File, error) {
 	name, err := syscall.UTF16PtrFromString(path)
 	if err != nil {

@@ -31,7 +31,7 @@ func Lock(path string) (release func() error, err error) {
 		_ = f.Close()
 		return nil, fmt.Errorf("lock %s: %w", path, err)
 	}
-	return sync.OnceValue(f.Close), nil
+	return sync.OnceValue(func() error { return closeLocked(f) }), nil
 }
 
 // LockUnchanged is like Lock, but neither creates nor writes the file.
@@ -40,7 +40,7 @@ func LockUnchanged(path string) (release func() error, err error) {
 		return nil, err
 	}
 	f, err := openLocked(path)
-	return f.Close, err
+	return func() error { return closeLocked(f) }, err
 }
 
 // writePID leaves the process's number for the next one to show. It need not reach the disk: after a power cut nobody
