@@ -32,19 +32,20 @@ func (s *Sweeper) review(ctx context.Context) (bool, error) {
 		for k, n := range st.ActiveJobs() {
 			j, spec := st.Job(n)
 			l := level{Review: state.Review{Stage: st.CurrentStage(n)}}
-			spotChecked := spec.CheckOf(st.Stage(l.Stage).Level).Bound > 0
+			// An examination that nobody else takes is opened to the accounts whose results it checks.
+			yields := spec.CheckOf(st.Stage(l.Stage).Level).Bound > 0 || j.Of != 0 && !j.Few
 			idle := (j.Attempts > 0 || j.Of != 0) && now-j.Moved >= desertedWait
-			if k >= first && stalls < stallsAtOnce && idle && (spotChecked || st.Work.Attended(l.Stage, now)) {
+			if k >= first && stalls < stallsAtOnce && idle && (yields || st.Work.Attended(l.Stage, now)) {
 				l.stall = st.Trust.Stalled(l.Stage)
 			}
 			if l.stall != nil {
 				stalls, s.resume = stalls+1, k+1
 			}
-			if l.stall != nil && !spotChecked && l.stall.Convicted == 0 {
+			if l.stall != nil && !yields && l.stall.Convicted == 0 {
 				l.stall = nil
 			}
 			l.Newcomers = l.stall != nil
-			l.Single = l.stall != nil && spotChecked && now-j.Moved >= ignoredWait
+			l.Single = l.stall != nil && yields && now-j.Moved >= ignoredWait
 			if j.Sampled() {
 				levels = append(levels, l)
 			}

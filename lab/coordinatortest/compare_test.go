@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
@@ -85,4 +86,32 @@ func TestResultsThatAProgramCompares(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Of many volunteers, the two who returned the results may be the only ones who can compare them.
+func TestComparisonsDoNotWaitForAThirdAccount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 1)
+		defer c.Stop()
+		p := c.NewPublisher(1, program(t), numeric.Program())
+		s := spec(t, 4, 1)
+		s.Check = task.Check{Replicate: 2, MaxAttempts: 16}
+		s.Compare = &task.Compare{Program: task.Sum(numeric.Program()), Meter: wasm.BaseMeter, Limits: s.Limits}
+		id, texts := p.Submit(s), map[task.Digest]string{}
+		a, b := c.NewHost(1, measurer("a", s.Compare.Program, texts, false)), c.NewHost(2, measurer("b", s.Compare.Program, texts, false))
+		for k := range 6 {
+			c.NewHost(3+k, nil).Contact(0)
+		}
+		for seconds := 0; c.Job(id).State != "done"; seconds++ {
+			if seconds == 600 {
+				t.Fatal("the job still waits after ten minutes")
+			}
+			a.Contact(4)
+			b.Contact(4)
+			time.Sleep(time.Second)
+		}
+		if v := c.Job(id); v.Levels[0].Failed > 0 || v.Progress.Wrong > 0 {
+			t.Errorf("%+v, progress %+v", v, v.Progress)
+		}
+	})
 }
