@@ -6,6 +6,12 @@ const PathBOINC = "/v1/boinc"
 // MaxBOINCList bounds BOINCApplication.List, in bytes.
 const MaxBOINCList = 256 << 10
 
+// Limits of Exchange.Apps and Exchange.GPUs.
+const (
+	MaxBOINCApps = 256
+	MaxGPUs      = 8
+)
+
 // BOINCApplication lists the signed programs for BOINC clients. As a request, which only an admin may make, it has every
 // coordinator serve them. The programs must have been uploaded as public blobs.
 type BOINCApplication struct {

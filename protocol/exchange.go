@@ -3,6 +3,7 @@ package protocol
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"sync"
 	"unicode"
 	"unicode/utf8"
@@ -45,6 +46,9 @@ type HostFacts struct {
 
 // Tab reports whether the machine is a browser's tab.
 func (f *HostFacts) Tab() bool { return f.OS == "js" }
+
+// BOINC reports whether the machine runs BOINC's client.
+func (f *HostFacts) BOINC() bool { return strings.HasPrefix(f.Client, "BOINC ") }
 
 // Class is which machines this one is like, for native programs.
 func (f *HostFacts) Class() task.Class {
@@ -111,6 +115,17 @@ type Exchange struct {
 	TimeLeft task.Millis `msgpack:"t,omitempty"`
 	// RunTimes covers the attempts that a batch host reports or gives up in this exchange; at most MaxHeld.
 	RunTimes []RunTime `msgpack:"u,omitempty"`
+
+	// The BOINC gateway sets these for a client. Apps are the applications (task.BOINCApp) that its CPU may run, as
+	// PROJECT/NAME. Another host that names some gets their tasks, but no signed program.
+	Apps []string `msgpack:"A,omitempty"`
+	GPUs []GPU    `msgpack:"G,omitempty"`
+}
+
+// GPU is a BOINC client's request for one kind of GPU. Such requests are served first, in their order.
+type GPU struct {
+	Apps []string `msgpack:"a"` // like Exchange.Apps
+	Want uint16   `msgpack:"w"` // a part of Exchange.Want
 }
 
 // RunTime is how long an attempt ran, until it finished or was stopped.
@@ -140,6 +155,8 @@ type Report struct {
 	// Log comes with a trap or a failure, for the job's publisher. It must not be stored in a client's journal, which
 	// older clients have to read.
 	Log *task.Log `msgpack:"l,omitempty"`
+	// Uploaded replaces Task and Outputs for a task.BOINCApp: the result consists of the files that the cluster has recorded.
+	Uploaded bool `msgpack:"u,omitempty"`
 }
 
 // MaxRefuted is how many results one report may say to be wrong.

@@ -21,6 +21,7 @@ type Needs struct {
 	Stdin   bool   // the tasks have a standard input
 	Setup   bool   // the tasks have a task.Setup
 	Image3  bool   // the program is an image of version 3
+	App     string // a task.BOINCApp, which lets BOINC clients run the tasks whatever else they need
 	Regions []task.Region
 }
 
@@ -41,6 +42,9 @@ func NeedsOf(spec *task.JobSpec, level uint8) Needs {
 		if t := spec.Split.Table; t != nil && t.Sizes.Row >= task.PiecesFrom {
 			n.Disk += t.Sizes.Row
 		}
+	}
+	if app := spec.BOINCOf(level); app != nil {
+		n.App = app.Name
 	}
 	if spec.Regions != nil {
 		n.Regions = spec.Regions.Require
@@ -66,6 +70,9 @@ func (n *Needs) Path(project string) string {
 	if n.Image3 {
 		q.Set("image3", "1")
 	}
+	if n.App != "" {
+		q.Set("app", n.App)
+	}
 	for _, r := range n.Regions {
 		q.Add("region", string(r))
 	}
@@ -84,7 +91,7 @@ func ParseNeeds(q url.Values) (Needs, error) {
 	if len(q["region"]) > task.MaxRegions {
 		return Needs{}, Refuse(CodeMalformed, "got %d regions, but the limit is %d", len(q["region"]), task.MaxRegions)
 	}
-	n := Needs{Meter: uint16(meter), Memory: memory, Cores: int(cores), Disk: disk, Stdin: q.Get("stdin") == "1", Setup: q.Get("setup") == "1", Image3: q.Get("image3") == "1"}
+	n := Needs{Meter: uint16(meter), Memory: memory, Cores: int(cores), Disk: disk, Stdin: q.Get("stdin") == "1", Setup: q.Get("setup") == "1", Image3: q.Get("image3") == "1", App: q.Get("app")}
 	for _, name := range q["region"] {
 		r := task.Region(name)
 		if r == "" || r.Check() != nil {

@@ -57,5 +57,5 @@ func Outdated(version, minimum string) bool {
 // Outdated reports whether the machine's owner must update its client. That never applies to tabs and to BOINC clients,
 // which get their program from the cluster.
 func (f *HostFacts) Outdated(minimum string) bool {
-	return !f.Tab() && !strings.HasPrefix(f.Client, "BOINC ") && Outdated(f.Client, minimum)
+	return !f.Tab() && !f.BOINC() && Outdated(f.Client, minimum)
 }

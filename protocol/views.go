@@ -312,6 +312,8 @@ type ProjectView struct {
 	// newest running job that uses one, or else of the newest such program.
 	NativeMeter uint16 `json:"native_meter,omitempty"`
 	NativeJobs  int    `json:"native_jobs,omitempty"` // running jobs that use native programs
+	// Unsandboxed is set if BOINC clients may run the project's own programs, outside the sandbox.
+	Unsandboxed bool `json:"unsandboxed,omitempty"`
 
 	Profile *ProjectProfile `json:"profile,omitempty"` // missing if the project has no title, people or links
 }

@@ -59,6 +59,7 @@ type JobFile struct {
 	Mkdir []string // empty directories that tasks start with, in addition to those that a script writes to
 
 	Workspace task.Workspace // results, checkpoint, progress, limits.cores and limits.scratch
+	BOINC     *task.BOINCApp // nil unless BOINC clients may run the project's own programs
 
 	InheritsInputs bool // the plan is for Plan.InPlaceOf, so tasks get more inputs than are listed here
 

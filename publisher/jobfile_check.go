@@ -90,13 +90,13 @@ func (f *JobFile) missing() (m []Mistake) {
 func (f *JobFile) spec() task.JobSpec {
 	s := task.JobSpec{
 		Name: f.Name, Args: slices.Concat(f.Command, f.Args), Check: f.Check, Limits: f.Limits, Seed: f.Seed, Collect: f.Collect, Regions: f.Regions, Slack: f.Slack,
-		Split: f.Split.split(), Reuse: f.Reuse, Stdin: f.Stdin, Setup: f.setup(f.Env, f.Mkdir, "", false),
+		Split: f.Split.split(), Reuse: f.Reuse, Stdin: f.Stdin, Setup: f.setup(f.Env, f.Mkdir, "", false), BOINC: f.BOINC,
 	}
 	if p := f.Proof; p != nil {
 		s.Prove = &task.Prove{Limits: p.Limits}
 	}
 	if c := f.Compare; c != nil {
-		s.Compare = &task.Compare{Args: c.Args, Limits: c.Limits}
+		s.Compare = &task.Compare{Args: c.Args, Limits: c.Limits, Ignore: c.Ignore}
 	}
 	if d := f.Reduce; d != nil {
 		s.Reduce = &task.Reduce{Args: slices.Concat(d.Command, d.Args), FanIn: d.FanIn, Limits: d.Limits}

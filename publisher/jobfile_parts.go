@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"math"
 	"math/big"
 	"path"
@@ -178,6 +179,7 @@ func (r *yamlReader) regions(n *yaml.Node) *task.Regions {
 
 // CompareFile says whether results with other bytes are equal: a program of the job's, or package numeric's.
 type CompareFile struct {
+	Ignore  []string // see task.Compare
 	Numeric bool
 	Program string // empty if Numeric
 	App     string
@@ -198,15 +200,18 @@ func (r *yamlReader) compare(n *yaml.Node, f *JobFile) *CompareFile {
 		}
 		return nil
 	}
-	k := r.keys("compare", n, "{numeric: {rel: 1e-9}}", "numeric", "program", "args", "limits")
+	k := r.keys("compare", n, "{numeric: {rel: 1e-9}}", "numeric", "program", "args", "limits", "ignore")
 	if n.Kind != yaml.MappingNode {
 		return nil
 	}
-	if (k["numeric"] == nil) == (k["program"] == nil) {
+	if k["numeric"] != nil && k["program"] != nil || cmp.Or(k["numeric"], k["program"], k["ignore"]) == nil {
 		r.Fail(n, "compare: expected either numeric or program, as in %s", exampleCompare)
 		return nil
 	}
 	c := &CompareFile{Limits: r.limits("compare.limits", k["limits"], quick(r.inherited(f, k["program"])))}
+	for _, pattern := range r.Texts("compare.ignore", k["ignore"], "[log.txt]") {
+		c.Ignore = append(c.Ignore, inWorkDir(pattern))
+	}
 	if k["program"] != nil {
 		c.Program, c.Args = r.file("compare.program", k["program"], "compare.wasm"), r.Texts("compare.args", k["args"], `["--strict"]`)
 		c.App = r.secondApp(c.Program, f, "-compare")
@@ -225,7 +230,7 @@ func (r *yamlReader) compare(n *yaml.Node, f *JobFile) *CompareFile {
 func (r *yamlReader) tolerance(n *yaml.Node) (t numeric.Tolerance) {
 	const example = "{abs: 1e-12, rel: 1e-9, ulps: 4}"
 	k := r.keys("compare.numeric", n, example, "abs", "rel", "ulps")
-	if n.Kind == yaml.MappingNode && len(k) == 0 {
+	if n != nil && n.Kind == yaml.MappingNode && len(k) == 0 {
 		r.Fail(n, "compare.numeric: no tolerance is specified; expected one or more of %s", example)
 	}
 	r.Number("compare.numeric.abs", k["abs"], &t.Abs, 0, math.MaxFloat64)

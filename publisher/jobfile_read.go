@@ -66,7 +66,7 @@ const exampleJob = `  project: my-project
 func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "module", "image", "command", "args", "inputs", "stdin", "split", "chunksize", "check", "compare", "limits",
 		"seed", "reduce", "collect", "regions", "slack", "keep", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract", "image_version", "gather", "env", "mkdir", "requirements", "publish",
-		"results", "checkpoint", "progress")
+		"results", "checkpoint", "progress", "boinc")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
 		f.Name = nameOf(f.Path, f.Dir)
@@ -90,6 +90,7 @@ func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	r.stdin(k["stdin"], f)
 	limits := r.limitKeys("limits", k["limits"], "cores", "scratch")
 	f.Limits, f.Workspace = r.limitValues("limits", k["limits"], limits, f.defaultLimits()), r.workspace(k, limits)
+	f.BOINC = r.boinc(k["boinc"], f)
 	r.check(k["check"], f)
 	f.Compare = r.compare(k["compare"], f)
 	f.Seed = r.unsigned("seed", k["seed"], 0, 0, 1<<64-1, "1")

@@ -33,6 +33,17 @@ func (r *yamlReader) workspace(k, limits map[string]*yaml.Node) (w task.Workspac
 	return w
 }
 
+func (r *yamlReader) boinc(n *yaml.Node, f *JobFile) *task.BOINCApp {
+	if n == nil {
+		return nil
+	}
+	k := r.keys("boinc", n, "{app: uppercase, work: 3600G}", "app", "work")
+	return &task.BOINCApp{
+		Name: r.Text("boinc.app", k["app"], "uppercase"), Skip: uint8(len(f.Command)),
+		Work: r.amount("boinc.work", k["work"], ParseWork, 0, "a number of operations, such as 3600G"),
+	}
+}
+
 // inWorkDir accepts the ways in which people write a path of the working directory, such as ./plots/ or /out/result.csv.
 func inWorkDir(name string) string { return path.Clean(strings.TrimPrefix(name, "/out/")) }
 

@@ -103,6 +103,8 @@ type SpecText struct {
 	Stdin   string        `json:"stdin,omitempty"`
 	Layers  []task.Digest `json:"layers,omitempty"` // of its image
 	Setup   *task.Setup   `json:"setup,omitempty"`
+
+	BOINC *task.BOINCApp `json:"boinc,omitempty"`
 }
 
 // InputText is a task.Input.
@@ -191,6 +193,7 @@ type CompareText struct {
 	Args    []string    `json:"args,omitempty"`
 	Limits  LimitsText  `json:"limits"`
 	Inputs  []InputText `json:"inputs,omitempty"`
+	Ignore  []string    `json:"ignore,omitempty"`
 }
 
 // ReduceText is a task.Reduce.
@@ -214,13 +217,13 @@ func newSpecText(s *task.JobSpec) SpecText {
 		Name: s.Name, Program: s.Program, Meter: s.Meter, Args: s.Args, Split: newSplitText(&s.Split),
 		Check: CheckText(s.Check), Limits: LimitsText(s.Limits), Seed: s.Seed, Collect: s.Collect, Slack: s.Slack,
 		Inputs: inputTexts(s.Inputs), Continues: s.Continues, Only: s.Only.Count(), Reuse: s.Reuse, Results: inputTexts(s.Results),
-		Stdin: s.Stdin, Setup: s.Setup, Regions: (*RegionsText)(s.Regions),
+		Stdin: s.Stdin, Setup: s.Setup, Regions: (*RegionsText)(s.Regions), BOINC: s.BOINC,
 	}
 	if p := s.Prove; p != nil {
 		t.Prove = &ProveText{Program: p.Program, Meter: p.Meter, Limits: LimitsText(p.Limits), Inputs: inputTexts(p.Inputs), Args: p.Args, Skip: p.Skip}
 	}
 	if c := s.Compare; c != nil {
-		t.Compare = &CompareText{Program: c.Program, Meter: c.Meter, Args: c.Args, Limits: LimitsText(c.Limits), Inputs: inputTexts(c.Inputs)}
+		t.Compare = &CompareText{Program: c.Program, Meter: c.Meter, Args: c.Args, Limits: LimitsText(c.Limits), Inputs: inputTexts(c.Inputs), Ignore: c.Ignore}
 	}
 	if r := s.Reduce; r != nil {
 		t.Reduce = &ReduceText{Program: r.Program, Meter: r.Meter, Args: r.Args, FanIn: r.FanIn, Limits: LimitsText(r.Limits), Inputs: inputTexts(r.Inputs)}

@@ -97,6 +97,12 @@ type Compare struct {
 	Args    []string `msgpack:"a,omitempty"`
 	Limits  Limits   `msgpack:"l"`
 	Inputs  []Input  `msgpack:"i,omitempty" since:"2"` // found beside the two results
+	Ignore  []string `msgpack:"x,omitempty" since:"4"` // patterns, like Workspace.Results, for outputs that are kept but not compared
+}
+
+// Compared returns the outputs that the program is given.
+func (c *Compare) Compared(outputs OutputList) OutputList {
+	return slices.DeleteFunc(slices.Clone(outputs), func(f OutputFile) bool { return len(c.Ignore) > 0 && Workspace{Results: c.Ignore}.Counts(f.Name) })
 }
 
 // ReferenceDir is the folder under /in with the result that came first, of two that are compared.
@@ -118,12 +124,15 @@ func (c *Compare) validate(s *JobSpec) error {
 		return refuse("compare.args: got %d arguments and %d bytes; expected at most %d arguments and %d bytes of text, with no NUL bytes",
 			len(c.Args), len(strings.Join(c.Args, "")), MaxArgs, MaxArgBytes)
 	}
+	if err := checkPatterns("compare.ignore", c.Ignore); err != nil {
+		return refuse("%v", err)
+	}
 	return cmp.Or(validateInputs("compare.inputs", c.Inputs, ProofDir, ReferenceDir), c.Limits.validate("compare.limits", MaxMemory))
 }
 
 // Comparison is the task that compares two results.
 func (c *Compare) Comparison(result, reference OutputList) Exam {
-	return Exam{Args: c.Args, Inputs: slices.Concat(outputsIn(ProofDir, result), outputsIn(ReferenceDir, reference), whole(c.Inputs))}
+	return Exam{Args: c.Args, Inputs: slices.Concat(outputsIn(ProofDir, c.Compared(result)), outputsIn(ReferenceDir, c.Compared(reference)), whole(c.Inputs))}
 }
 
 // outputsIn are outputs as inputs that lie in a folder.

@@ -76,6 +76,8 @@ type JobSpec struct {
 	Image *Image `msgpack:"g,omitempty" since:"2"` // what Program needs, where that is a container image
 
 	Setup *Setup `msgpack:"x,omitempty" since:"3"` // for the tasks of level 0, and the program that checks their proofs
+
+	BOINC *BOINCApp `msgpack:"b,omitempty" since:"4"` // nil: BOINC clients get its tasks only if they are WebAssembly
 }
 
 // Input is a file that every task of a job finds at /in/Path.
@@ -174,7 +176,7 @@ func (s *JobSpec) Mistakes() iter.Seq[error] {
 			func() error { return validateArgs("args", s.Args, s.Split.placeholders()) },
 			func() error { return s.Prove.validate(s) },
 			func() error { return s.Compare.validate(s) },
-			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup, s.validateWorkspace, s.validateSites,
+			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup, s.validateWorkspace, s.validateSites, s.validateBOINC,
 		} {
 			if err := part(); err != nil && !yield(err) {
 				return

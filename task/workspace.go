@@ -102,17 +102,21 @@ func (w *Workspace) check() error {
 		return fmt.Errorf("limits.cores: got %d; expected 1 to %d", w.Cores, MaxCores)
 	case w.Scratch > MaxNativeMemory:
 		return fmt.Errorf("limits.scratch: got %s", quantity.Excess(w.Scratch, MaxNativeMemory))
-	case len(w.Results) > MaxResults:
-		return fmt.Errorf("results: got %d patterns, but the limit is %d; use * or name a directory", len(w.Results), MaxResults)
+	case w.Progress != "" && !isRelative(w.Progress):
+		return fmt.Errorf("progress: %q is not valid; expected a path in the working directory, such as progress.txt", clip(w.Progress))
 	}
-	for i, pattern := range w.Results {
+	return checkPatterns("results", w.Results)
+}
+
+func checkPatterns(field string, patterns []string) error {
+	if len(patterns) > MaxResults {
+		return fmt.Errorf("%s: got %d patterns, but the limit is %d; use * or name a directory", field, len(patterns), MaxResults)
+	}
+	for i, pattern := range patterns {
 		_, err := path.Match(pattern, "")
 		if err != nil || !isRelative(pattern) || strings.Contains(pattern, "**") {
-			return fmt.Errorf("results[%d]: %q is not valid; expected stdout, stderr, or a path in the working directory such as out.csv, plots or \"run-*/*.gro\"", i, clip(pattern))
+			return fmt.Errorf("%s[%d]: %q is not valid; expected stdout, stderr, or a path in the working directory such as out.csv, plots or \"run-*/*.gro\"", field, i, clip(pattern))
 		}
-	}
-	if w.Progress != "" && !isRelative(w.Progress) {
-		return fmt.Errorf("progress: %q is not valid; expected a path in the working directory, such as progress.txt", clip(w.Progress))
 	}
 	return nil
 }

@@ -1,9 +1,9 @@
 # shellcheck shell=bash
 # A cluster replaces a BOINC project's server.
 
-check long clients "$NODE $HARNESS" go:addons/boinc lab/boinctest
+check long clients "$NODE $HARNESS" go:addons/boinc lab/boinctest lab/bench/orbit
 clients() {
-  need boinc-client
+  need boinc-client gcc libc6-dev
   need_sheaf
   step "BOINC's own clients carry on, one with an account key and one with a weak key"
   "$BUILT/sheaf" bench boinc-client move

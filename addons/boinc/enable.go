@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
 )
@@ -28,21 +26,22 @@ type OperatorCommand struct {
 	Key     keyCommand     `cmd:"" help:"Generate the code-signing key."`
 	Sign    signCommand    `cmd:"" help:"Sign this program, or a release, for coordinators to serve."`
 	Rotate  rotateCommand  `cmd:"" help:"Replace the code-signing key. Clients switch automatically."`
-	Move    moveCommand    `cmd:"" help:"Take over a BOINC project's accounts, teams, credit and address."`
+	Move    moveCommand    `cmd:"" help:"Take over a BOINC project's programs, accounts, teams, credit and address."`
 }
 
 type enableCommand struct {
 	Dir       string `arg:"" optional:"" help:"Signed directory to publish unchanged (from sheaf operator boinc sign). If omitted, the programs are signed first." type:"path"`
 	Release   string `help:"Sign the programs in this directory, which must hold a release of this version. Default: sign this program." type:"path" placeholder:"DIR"`
 	StartOver bool   `help:"With a directory: publish it even if attached clients do not trust the signing key. All clients must then reattach."`
+	appsFlags
 	keyFlag
 	operate.Flags
 }
 
 func (c *enableCommand) Run(a *app) error {
 	switch {
-	case c.Dir != "" && c.Release != "":
-		return terminal.Usagef("give either a signed directory or --release")
+	case c.Dir != "" && c.Release+c.Apps != "":
+		return terminal.Usagef("give either a signed directory or --release and --apps")
 	case c.Dir == "" && c.StartOver:
 		return terminal.Usagef("--start-over needs a directory; make one with: sheaf operator boinc sign DIR --key FILE")
 	}
@@ -66,14 +65,7 @@ func (c *enableCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	for _, v := range signed.Versions {
-		a.Say("Uploading the program for %s (%s).", v.Platform, quantity.BytesText(v.Size))
-		err := s.Remote.Upload(a.Context, s.Key, protocol.PathBlobs, v.SHA256, v.Size, func() (io.ReadCloser, error) { return signed.Open(v.File) })
-		if err != nil {
-			return err
-		}
-	}
-	done, err := s.Call(a.Context, protocol.PurposeServeBOINC, protocol.BOINCApplication{List: string(signed.List()), StartOver: c.StartOver})
+	done, err := publish(a, s, signed, c.StartOver)
 	if err != nil {
 		return err
 	}
@@ -122,6 +114,10 @@ func (c *enableCommand) application(a *app, s *admin.Client, present protocol.BO
 	if err != nil {
 		return nil, err
 	}
+	apps, err := c.read(a)
+	if err != nil {
+		return nil, err
+	}
 	dir := filepath.Join(userdir.Data(), "boinc")
 	trusted := formats.PublicKey(present.MovedKey)
 	if served != nil {
@@ -132,8 +128,8 @@ func (c *enableCommand) application(a *app, s *admin.Client, present protocol.BO
 		return nil, fmt.Errorf("attached clients trust the code-signing key %s, but %w", trusted.Fingerprint(), cmp.Or(err, fmt.Errorf("it is not in %s; specify the key file with --key", c.Key)))
 	}
 	if served != nil {
-		err = formats.CatchUp(a.Context, dir, served, func(v formats.Version) ([]byte, error) {
-			a.Say("Downloading the current program for %s.", v.Platform)
+		err = formats.CatchUp(a.Context, dir, served, func(v *formats.Signed) ([]byte, error) {
+			a.Say("Downloading %s.", v.File)
 			return s.Read(a.Context, gateway.ProgramPath(v), v.Size)
 		})
 		if err != nil {
@@ -143,7 +139,7 @@ func (c *enableCommand) application(a *app, s *admin.Client, present protocol.BO
 	if keys, err = c.keysFor(a, dir); err != nil {
 		return nil, err
 	}
-	return formats.Sign(a.Context, dir, keys, programs)
+	return formats.Sign(a.Context, dir, keys, programs, apps...)
 }
 
 // SayOutdated tells the operator if an application, which may be nil, has programs older than the minimum version.

@@ -17,12 +17,13 @@ type ImportCommand struct {
 	InputTemplate  string `help:"Default: templates/NAME_in." placeholder:"FILE"`
 	OutputTemplate string `help:"Default: templates/NAME_out." placeholder:"FILE"`
 	Cores          uint8  `help:"Cores for each task, if the application has threads. Default: the fewest that its plan class allows." placeholder:"N"`
+	ForClients     bool   `help:"Let BOINC clients compute the tasks too, with the versions that the operator has signed."`
 	Out            string `help:"New directory for the job file. Default: NAME-job." placeholder:"DIR"`
 }
 
 func (c *ImportCommand) Run(a *app) error {
 	m, err := boincimport.Read(a.Context, boincimport.Source{
-		Dir: c.Dir, App: c.App, Jobs: c.Jobs, InputTemplate: c.InputTemplate, OutputTemplate: c.OutputTemplate, Cores: int(c.Cores),
+		Dir: c.Dir, App: c.App, Jobs: c.Jobs, InputTemplate: c.InputTemplate, OutputTemplate: c.OutputTemplate, Cores: int(c.Cores), ForBOINC: c.ForClients,
 	})
 	if obstacles, ok := errors.AsType[boincimport.Obstacles](err); ok {
 		return cli.RefuseImport(a, "application", obstacles)
@@ -40,8 +41,11 @@ func (c *ImportCommand) Run(a *app) error {
 	a.Say("Wrote %s, with %s.", path, terminal.Plural(m.Tasks, "task"))
 	a.Say("It runs %s unchanged, in a small image.", terminal.Printable(m.Program))
 	a.Say("\nDifferences from BOINC:")
-	cli.SayPoints(a, append(m.Notes, "Only volunteers with Linux who allow your project's native programs get these tasks; BOINC clients never do. "+
-		"A WebAssembly build would reach all volunteers (docs/use/porting.md)."))
+	if !c.ForClients {
+		m.Notes = append(m.Notes, "Only volunteers with Linux who allow your project's native programs get these tasks. "+
+			"To reach BOINC clients too, see docs/run/boinc-programs.md.")
+	}
+	cli.SayPoints(a, m.Notes)
 	a.Say("\nTry it on this machine:\n\n    sheaf app check %s", terminal.ShellWord(path))
 	return nil
 }

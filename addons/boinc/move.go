@@ -36,7 +36,7 @@ func (c *moveCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	sayReport(a, &m.Report)
+	sayReport(a, m)
 	existed := false
 	if !c.DryRun {
 		if m.Unsettled > 0 && !c.Undrained {
@@ -53,6 +53,11 @@ func (c *moveCommand) Run(a *app) error {
 			existed = done.Existed
 		}
 		end()
+		hadApps, err := c.publishApps(a, cluster, m)
+		if err != nil {
+			return fmt.Errorf("the accounts were imported, but the applications were not: %w", err)
+		}
+		existed = existed && hadApps
 	}
 	a.Print(struct {
 		boincmove.Report
@@ -65,10 +70,20 @@ func (c *moveCommand) Run(a *app) error {
 	case existed:
 		a.Say("\nThe cluster already has all of this, so nothing was changed.")
 	default:
-		a.Say("\nImported into project %s. If BOINC is still off, sign a release with the project's private key:", c.Project)
+		a.Say("\nImported into project %s. To let its clients run WebAssembly too, which comparisons need, sign a release:", c.Project)
 		a.Say("\n    sheaf operator boinc enable --release DIR --key code_sign_private")
 	}
 	return nil
+}
+
+// publishApps has the cluster serve the project's applications, unless it already serves some, which may be newer.
+func (c *moveCommand) publishApps(a *app, cluster *admin.Client, m *boincmove.Move) (existed bool, _ error) {
+	served, err := Served(a.Context, cluster)
+	if err != nil || len(m.Applications) == 0 || slices.Contains(served.Projects(), c.Project) {
+		return true, err
+	}
+	_, err = publish(a, cluster, m.AddApps(served, c.Project), false)
+	return false, err
 }
 
 // connect checks the operator's key and the project before the dump is read, which can take minutes.
@@ -93,16 +108,16 @@ func (c *moveCommand) connect(a *app) (*admin.Client, error) {
 	return cluster, err
 }
 
-func sayReport(a *app, r *boincmove.Report) {
+func sayReport(a *app, r *boincmove.Move) {
 	count := func(n int) string { return quantity.Grouped(uint64(n)) }
 	a.Say("%s has %s, %s and %s, with %s cobblestones.", terminal.Printable(r.Name), terminal.Plural(r.Accounts, "account"),
 		terminal.Plural(r.Teams, "team"), terminal.Plural(r.Hosts, "active computer"), quantity.Grouped(uint64(r.Credit+0.5)))
 	a.Say("Its clients trust key %s and call these addresses:", r.Key)
 	cli.SayPoints(a, r.Addresses)
-	points := []string{"the project's web pages, preferences, countries, and blocks on computers", "teams' descriptions and founders; anyone can join any team"}
-	if len(r.Applications) > 0 {
-		points = append(points, "the programs of "+quantity.List(r.Applications, 10)+"; BOINC clients get only WebAssembly from Sheaf")
-	}
+	a.Say("")
+	showApps(a, r.Applications)
+	points := []string{"validators, work generators and trickle messages", "the project's web pages, preferences, countries, and blocks on computers", "teams' descriptions and founders; anyone can join any team"}
+	points = append(points, r.LeftVersions...)
 	for _, left := range r.Left {
 		points = append(points, fmt.Sprintf("%s (%s)", left.What, count(left.Count)))
 	}
@@ -112,7 +127,7 @@ func sayReport(a *app, r *boincmove.Report) {
 	if r.Unsettled > 0 {
 		points = append(points, fmt.Sprintf("the credit for results that are in progress or not yet validated (%s)", count(r.Unsettled)))
 	}
-	a.Say("\nLeft behind:")
+	a.Say("Left behind:")
 	cli.SayPoints(a, points)
 	if r.Unencrypted {
 		a.Say("\n%s", terminal.Fold("", "Clients use plain HTTP. Keep a web server that redirects "+terminal.Printable(r.Addresses[0])+" to HTTPS."))

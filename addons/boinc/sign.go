@@ -101,6 +101,7 @@ func (c *keyCommand) Run(a *app) error {
 type signCommand struct {
 	dirArgument
 	Release string `help:"Sign the programs in this directory, which must hold a release of this version. Default: sign this program." type:"path" placeholder:"DIR"`
+	appsFlags
 	keyFlag
 }
 
@@ -109,19 +110,23 @@ func (c *signCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	apps, err := c.read(a)
+	if err != nil {
+		return err
+	}
 	keys, err := c.keysFor(a, c.Dir)
 	if err != nil {
 		return err
 	}
-	return c.sign(a, keys, programs)
+	return c.sign(a, keys, programs, apps...)
 }
 
 type dirArgument struct {
 	Dir string `arg:"" optional:"" help:"Directory for the signed programs." default:"${dataHome}/boinc" type:"path"`
 }
 
-func (f *dirArgument) sign(a *app, keys formats.Keys, programs []formats.Program) error {
-	signed, err := formats.Sign(a.Context, f.Dir, keys, programs)
+func (f *dirArgument) sign(a *app, keys formats.Keys, programs []formats.Program, apps ...formats.App) error {
+	signed, err := formats.Sign(a.Context, f.Dir, keys, programs, apps...)
 	if errors.Is(err, formats.ErrOtherKey) {
 		return fmt.Errorf("%w; specify that key with --key. If the key is lost, sign into a new directory; every volunteer must then attach again", err)
 	}
@@ -148,6 +153,7 @@ func showVersions(a *app, signed *formats.Application) {
 	a.Say("")
 	a.Table([]string{"PLATFORM", "VERSION IN BOINC", "SHEAF", "SIZE"}, rows)
 	a.Say("")
+	showApps(a, signed.Apps)
 }
 
 type rotateCommand struct {

@@ -27,6 +27,7 @@ func (s *Site) givePage(r *http.Request, top web.Top) (web.Page, error) {
 			page.Tab.Projects = append(page.Tab.Projects, projectOf(v, id))
 		}
 		page.BOINC = page.BOINC && !v.Cluster().Policy.BoincOff
+		page.Unsandboxed = v.Cluster().BoincApplication.Unsandboxed()
 	})
 	page.Projects = page.Tab.Projects[:min(len(page.Tab.Projects), maxLatestJobs)]
 	return page, nil

@@ -157,6 +157,7 @@ func (c *walk) gatherReports(ctx context.Context, l *live) error {
 				reports = append(reports, report{slot, list})
 			})
 			s.Work.ReportedTrails(from, from+slotsAtOnce, l.outputs.add)
+			s.Work.UploadedFiles(from, from+slotsAtOnce, l.outputs.add)
 		})
 		read := map[task.Digest]bool{}
 		for _, r := range reports {

@@ -257,6 +257,8 @@ func checkLimits(x *protocol.Exchange) error {
 		return protocol.Refuse(protocol.CodeTooLarge, "%d projects are allowed by name, but the limit is 1024; allow all projects instead", len(x.Allow))
 	case len(x.Native) > 1024:
 		return protocol.Refuse(protocol.CodeTooLarge, "native programs are allowed for %d projects; the limit is 1024", len(x.Native))
+	case len(x.Apps) > protocol.MaxBOINCApps || len(x.GPUs) > protocol.MaxGPUs || slices.ContainsFunc(x.GPUs, func(g protocol.GPU) bool { return len(g.Apps) > protocol.MaxBOINCApps }):
+		return protocol.Refuse(protocol.CodeTooLarge, "the limit is %d applications for each of %d kinds of GPU", protocol.MaxBOINCApps, protocol.MaxGPUs)
 	case len(x.Native) > 0 && x.Facts.CPU == "":
 		return protocol.Refuse(protocol.CodeInvalid, "native programs are allowed, but the CPU class is missing")
 	}
@@ -301,24 +303,29 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 			Native: c.exchange.Native, Class: c.exchange.Facts.Class(), Prefer: c.exchange.Prefer, Referee: h.Referee,
 			Region: c.exchange.Facts.Region, Now: now, Meter: c.exchange.Meter, MatrixSpeed: c.exchange.MatrixSpeed,
 			ImageRoom: c.exchange.ImageRoom, Cores: int(c.exchange.Facts.Cores), Widest: int(c.exchange.Widest),
+			Apps: c.exchange.Apps, GPUs: c.exchange.GPUs,
 		}
 		c.host.Machine = s.Cluster().Voter(h.Account, c.exchange.Facts.Machine).Machine
 		c.lost(s, id)
 		for i := range c.returned {
-			c.returned[i].find(s, id, c.exchange.Reports[i].Attempt)
+			c.returned[i].find(s, id, &c.exchange.Reports[i])
 		}
 	})
 	d.takeOver(c, now)
 	return repeated, answer, err
 }
 
-// find looks up what an attempt was handed out for.
-func (r *returned) find(s *state.State, host task.HostID, id task.AttemptID) {
-	a, ok := s.Attempt(id)
+// find looks up what an attempt was handed out for, and completes a report of uploaded files.
+func (r *returned) find(s *state.State, host task.HostID, report *protocol.Report) {
+	a, ok := s.Attempt(report.Attempt)
 	if !ok || a.Host != host || a.State != state.AttemptOpen && a.State != state.AttemptExpired {
 		return
 	}
 	r.task, r.known = assignedAt(s, a.Stage, uint64(a.Index)), true
+	if report.Uploaded = report.Uploaded && r.task.spec.BOINCOf(r.task.level) != nil; report.Uploaded {
+		report.Outputs = s.Work.Uploaded(report.Attempt).Encode()
+		r.list = storage.SmallOf(report.Outputs)
+	}
 	s.Attempts(a.Stage, uint64(a.Index), func(_ task.AttemptID, other *state.Attempt) {
 		if (other.State == state.AttemptReported || other.State == state.AttemptValid) && other.Output == r.list.Digest {
 			r.held = true

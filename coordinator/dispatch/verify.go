@@ -100,7 +100,7 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 	if err != nil {
 		return nil, err
 	}
-	if sum != r.Task {
+	if sum != r.Task && !r.Uploaded {
 		return fmt.Errorf("T1: the report does not match the assigned task"), nil
 	}
 	limits := at.task.spec.LimitsOf(at.task.level)
@@ -134,11 +134,11 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 	if size := list.Size(); uint64(size) > limits.Output {
 		return fmt.Errorf("the outputs total %d bytes; the limit is %d", size, limits.Output), nil
 	}
-	if len(r.Inline) > 0 || list.Size() <= protocol.MaxInline {
+	if !r.Uploaded && (len(r.Inline) > 0 || list.Size() <= protocol.MaxInline) {
 		return collect(c, r, at, list), nil
 	}
 	c.outputs = append(c.outputs, at.list) // also if it is known, so that the answer takes as long as another's (T3)
-	if !at.held {
+	if !at.held && !r.Uploaded {
 		c.uploads = append(c.uploads, upload{report: len(c.reports), files: slices.Clone(list)})
 	}
 	return nil, nil

@@ -120,7 +120,7 @@ func (s *Server) stopped(r *http.Request) (any, error) {
 		if _, _, err := s.Views.Decided(r.Context(), l, func(uint64, *sheaves.Sheaf, bool) { decided = true }); err != nil {
 			return nil, err
 		}
-		ended := "stopped by the sandbox"
+		ended := "stopped without a result"
 		if stop.TimedOut {
 			ended = "stopped at the wall-clock time limit"
 		}

@@ -393,7 +393,8 @@ func (w *walker) live(ctx context.Context, n task.JobNumber) error {
 	return nil
 }
 
-// reported returns the lists of outputs and the trails of an unsealed chunk.
+// reported returns the lists of outputs and the trails of an unsealed chunk. Files that BOINC clients have uploaded, but
+// not yet reported, are among the trails.
 func reported(s *state.State, id task.StageID, chunk uint64, of Origin, onlyReleased bool) (lists, trails []Needed) {
 	seen := map[task.Digest]bool{{}: true} // within a chunk, each is needed once
 	end := min((chunk+1)*state.ChunkTasks, s.Stage(id).Cursor)
@@ -407,8 +408,13 @@ func reported(s *state.State, id task.StageID, chunk uint64, of Origin, onlyRele
 		}
 		s.Attempts(id, i, func(attempt task.AttemptID, a *state.Attempt) {
 			add(&trails, "the checkpoint hashes of", s.Work.TrailOf(attempt))
-			if a.State == state.AttemptReported || a.State == state.AttemptValid {
+			switch a.State {
+			case state.AttemptReported, state.AttemptValid:
 				add(&lists, "the list of outputs of", a.Output)
+			case state.AttemptOpen, state.AttemptExpired:
+				for _, f := range s.Work.Uploaded(attempt) {
+					add(&trails, "an output of", f.Digest)
+				}
 			}
 		})
 	}

@@ -38,7 +38,7 @@ func (f *Fleet) admit(now task.Millis) bool {
 func (f *Fleet) count(project string, needs *protocol.Needs, now task.Millis) protocol.ReachView {
 	offers := f.recent(now)
 	v := protocol.ReachView{Machines: len(offers)}
-	countVoters(&v, f.sift(&v, offers, project, needs), task.PlatformOf(needs.Meter).Native())
+	countVoters(&v, f.sift(&v, offers, project, needs), task.PlatformOf(needs.Meter).Native() && needs.App == "")
 	return v
 }
 
@@ -46,15 +46,19 @@ func (f *Fleet) count(project string, needs *protocol.Needs, now task.Millis) pr
 func (f *Fleet) sift(v *protocol.ReachView, offers []*offer, project string, needs *protocol.Needs) []*offer {
 	platform := task.PlatformOf(needs.Meter)
 	native := platform.Native()
-	grant := f.grant(project, native)
+	grant, app := f.grant(project, native), f.grant(project+"/"+needs.App, true)
 	client, disk := schedule.Minimums(needs)
 	able := offers[:0]
 	for _, o := range offers {
 		switch {
+		case needs.App != "" && o.allows(app, true):
+			able = append(able, o)
 		case native && o.class.Platform != platform:
 			v.Unable.System++
 		case !o.class.CanRun(needs.Meter):
 			v.Unable.CPU++
+		case needs.App != "" && o.cores == 0: // most likely a BOINC client
+			v.Unable.Consent++
 		case o.outdated || o.meter < client || needs.Cores > 0 && o.cores == 0:
 			v.Unable.Client++
 		case o.memory != 0 && o.memory < needs.Memory:

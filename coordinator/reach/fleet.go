@@ -86,6 +86,14 @@ func (f *Fleet) eachGrant(h *schedule.Host, fn func(uint64)) {
 	for _, project := range h.Native {
 		fn(f.grant(project, true))
 	}
+	for _, app := range h.Apps {
+		fn(f.grant(app, true))
+	}
+	for _, gpu := range h.GPUs {
+		for _, app := range gpu.Apps {
+			fn(f.grant(app, true))
+		}
+	}
 }
 
 // Note records a machine's offer. outdated means that its client is older than the cluster's minimum version.
@@ -100,7 +108,8 @@ func (f *Fleet) Note(h *schedule.Host, outdated bool) {
 	if h.Widest > 0 {
 		t.cores = max(h.Cores, 1)
 	}
-	f.eachGrant(h, func(hash uint64) { t.grantSum += hash })
+	count := 0
+	f.eachGrant(h, func(hash uint64) { t.grantSum, count = t.grantSum+hash, count+1 })
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -117,7 +126,6 @@ func (f *Fleet) Note(h *schedule.Host, outdated bool) {
 		return
 	}
 	f.drop(e)
-	count := len(h.Allow) + len(h.Native)
 	if f.shared+excess(count) > sharedGrants {
 		return
 	}
@@ -167,6 +175,9 @@ func (f *Fleet) Declines(host task.HostID, s *state.Stall) bool {
 		return false
 	}
 	o := f.hosts[host].offer
+	if s.App != nil && o.allows(f.grant(s.Project+"/"+s.App.Name, true), true) {
+		return false
+	}
 	return o.outdated || o.memory != 0 && o.memory < s.Memory || !o.allows(f.grant(s.Project, s.Native), s.Native)
 }
 

@@ -16,8 +16,11 @@ type Checks struct {
 	// Image decodes and validates the manifest of a container image.
 	Image func(manifest []byte) (Image, error)
 
-	// BOINC returns the programs of an application's list, or the reason why it cannot replace the current list.
-	BOINC func(context.Context, *protocol.BOINCApplication) ([]task.Digest, error)
+	// BOINC returns the command that publishes an application's list, or the reason why it cannot replace the current list.
+	BOINC func(context.Context, *protocol.BOINCApplication) (*state.SetBoincApplication, error)
+
+	// BOINCJob returns why a project's job cannot use its task.BOINCApp, if it cannot.
+	BOINCJob func(project string, spec *task.JobSpec) error
 }
 
 // Preparers lists the requests that one add-on handles.

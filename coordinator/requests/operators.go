@@ -39,11 +39,12 @@ func (c *checker) serveBOINC(p *protocol.BOINCApplication) (state.Command, error
 	if c.Checks.BOINC == nil {
 		return nil, unsupported("BOINC")
 	}
-	programs, err := c.Checks.BOINC(c.ctx, p)
+	command, err := c.Checks.BOINC(c.ctx, p)
 	if err != nil {
 		return nil, err
 	}
-	return &state.SetBoincApplication{Request: c.q, List: p.List, Programs: programs}, c.keep(programs...)
+	command.Request = c.q
+	return command, c.keep(command.Programs...)
 }
 
 func (c *checker) cancel(p *protocol.Cancel) (state.Command, error) {

@@ -79,6 +79,9 @@ func (c *checker) admit(project string, specs ...*task.JobSpec) error {
 	}
 	job := &submission{checker: c, checked: map[any]bool{}, done: func() {}}
 	for _, job.spec = range specs { // programs have their own queues
+		if err := job.checkBOINC(project); err != nil {
+			return err
+		}
 		if err := job.checkPrograms(); err != nil {
 			return err
 		}
@@ -146,6 +149,16 @@ func (j *submission) isNew(what any) bool {
 	met := j.checked[what]
 	j.checked[what] = true
 	return !met
+}
+
+func (j *submission) checkBOINC(project string) error {
+	switch {
+	case j.spec.BOINC == nil:
+		return nil
+	case j.Checks.BOINCJob == nil:
+		return unsupported("BOINC")
+	}
+	return j.Checks.BOINCJob(project, j.spec)
 }
 
 func (j *submission) checkPrograms() error {
@@ -266,7 +279,7 @@ func (j *submission) checkTable() error {
 		if size > task.MaxTableBytes {
 			return protocol.Refuse(protocol.CodeTooLarge, "split.table: the table exceeds %d bytes; for larger files, use split.lines", task.MaxTableBytes)
 		}
-		if err := j.spec.Split.Table.CheckPage(k, b); err != nil {
+		if err := j.spec.CheckPage(k, b); err != nil {
 			return protocol.Refuse(protocol.CodeInvalid, "split.table: %v", err)
 		}
 		if err := j.checkJoiners(b); err != nil {

@@ -27,6 +27,7 @@ type kind struct {
 	sites  bool       // with a native program: see JobFacts
 	pool   pinned.Set // see JobFacts
 	disk   uint64     // with an image: the bytes that it needs
+	app    string     // see JobFacts
 	area   *area      // where they may run; nil: anywhere
 }
 
@@ -106,7 +107,7 @@ func (c *contact) unlike(j *job, i uint64, given *picked) bool {
 
 // groupOf is where a job of the project belongs.
 func (o *Overlay) groupOf(p *project, f *JobFacts) *group {
-	k := kind{area: o.areaFor(p, f)}
+	k := kind{area: o.areaFor(p, f), app: f.App}
 	if task.PlatformOf(f.Meter).Native() {
 		k.meter, k.quorum, k.any = f.Meter, uint8(task.Check{Replicate: uint8(f.Replicate)}.Quorum()), f.AnyClass
 		k.disk, k.pinned, k.pool, k.sites = roundUp(f.Disk), f.Pinned, f.Pool, f.Sites
@@ -149,6 +150,10 @@ func (p *platforms) count(meter uint16, n int) {
 func (c *contact) findNative() {
 	o := c.overlay
 	if o.native.running == 0 {
+		return
+	}
+	if c.host.RunsApps() {
+		c.allowed = append(c.allowed, c.groupsOfApps(c.host.Apps)...)
 		return
 	}
 	here := o.native.of[c.host.Class.Platform]

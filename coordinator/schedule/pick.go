@@ -177,8 +177,6 @@ func (c *contact) disputed(n int) (picks []Pick) {
 		case len(picks) == n:
 			return picks
 		case j == nil || len(j.picked.of(pick.Index).voters) > 0: // it is on its way to a referee
-		case j.Memory > c.memory:
-			c.reason = task.ReasonMemory
 		case c.unable(j) != task.ReasonNone:
 			c.reason = c.unable(j)
 		default:
@@ -191,9 +189,9 @@ func (c *contact) disputed(n int) (picks []Pick) {
 
 // preferred picks, of n tasks, those that the host's owner wants from some projects first. It is an order on top of the
 // usual one, which holds within a project, and for what is left.
-func (c *contact) preferred(n int) (picks []Pick) {
+func (c *contact) preferred(picks []Pick, n int) []Pick {
 	if len(c.host.Prefer) == 0 {
-		return nil
+		return picks
 	}
 	allowed, all := c.allowed, c.host.AllowAll
 	c.host.AllowAll = false

@@ -48,6 +48,9 @@ const (
 // areaFor is the area of a job; nil: that of jobs for everywhere.
 func (o *Overlay) areaFor(p *project, f *JobFacts) *area {
 	regions, meter := task.Regions{}, f.clientNeeded()
+	if f.App != "" { // BOINC clients need no meter for it, and contact.unable checks the others
+		meter = 0
+	}
 	if f.Regions != nil {
 		regions = *f.Regions
 	} else if meter == 0 {

@@ -159,7 +159,8 @@ func (c *contact) findAllowed() {
 // picks chooses up to n tasks.
 func (c *contact) picks(n int) []Pick {
 	o := c.overlay
-	picks := c.take(c.short(c.preferred(n), n), n)
+	picks, n := c.forGPUs(n)
+	picks = c.take(c.short(c.preferred(picks, n), n), n)
 	if len(o.yielded) > 0 {
 		c.takeBack()
 		c.wasted = min(c.wasted, maxWasted/2)
@@ -267,7 +268,9 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 		j.project.helpers.add(c.host.Account)
 		j.fastest.meet(&c.host, stillHelps)
 		j.visit.room--
-		c.moreCores += max(j.Cores-1, 0)
+		if !c.host.RunsApps() {
+			c.moreCores += max(j.Cores-1, 0)
+		}
 		if c.host.Rank == Untried {
 			c.host.Rank = Second
 		}
@@ -279,9 +282,15 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 	return picks
 }
 
-// unable says why the host's client or its cores rule out a job's tasks, if they do.
+// unable says why the host's client or its size rules out a job's tasks, if they do.
 func (c *contact) unable(j *job) task.Reason {
 	switch {
+	case j.App != "" && c.host.RunsApps():
+		if j.Scratch+j.Disk > c.host.ImageRoom {
+			return task.ReasonImage
+		}
+	case j.Memory+j.Scratch > c.memory:
+		return task.ReasonMemory
 	case j.clientNeeded() > c.host.Meter, j.Cores > 0 && c.host.Widest == 0:
 		return task.ReasonOutdated
 	case j.Cores > c.host.Widest:

@@ -88,6 +88,8 @@ type JobFacts struct {
 	Open      int        // attempts of the stage that are out
 	Replicate int        // attempts that an untouched task wants
 	Memory    uint64     // bytes that a task needs
+	Scratch   uint64     // with an App: bytes that are not part of Memory, because BOINC clients keep them on disk
+	App       string     // see protocol.Needs
 	Cores     int        // see protocol.Needs
 	Disk      uint64     // bytes that its image needs there; 0: it has none
 	AnyClass  bool       // results of different machines can be compared, be they of a native program
@@ -127,6 +129,8 @@ type Host struct {
 	Unfit       []task.StageID               // whose tasks it gives back
 	Unreadable  map[task.StageID]task.Millis // stages whose index is lost, and until when they are passed over
 	Limit       *TimeLimit                   // nil if it has none
+	Apps        []string                     // see protocol.Exchange
+	GPUs        []protocol.GPU
 	Class       task.Class
 	Prefer      []protocol.Preference // of these projects first; they must be allowed, too
 	Region      task.Region           // where its owner says that it is

@@ -76,6 +76,7 @@ func (s *Attempts) all(yield func(uint32, *Attempt) bool) {
 func (s *Work) forgetAttempt(slot uint32) {
 	s.trails.Forget(slot)
 	s.claims.Forget(slot)
+	s.uploads.Forget(slot)
 	s.trust.forgetResult(slot)
 	s.attempts.putBack(slot)
 }

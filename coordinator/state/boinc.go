@@ -44,6 +44,8 @@ type BoincAccount struct {
 
 	Imported   Imported `msgpack:"i,omitempty" since:"4"`
 	HidesHosts bool     `msgpack:"h,omitempty" since:"4"` // its owner chose that on the old server
+
+	Trusted []task.ProjectID `msgpack:"t,omitempty" since:"4"` // see BoincConsent
 }
 
 // BoincLogin is how an email address and a password lead to an authenticator. None of the three can be read from it.
@@ -101,10 +103,10 @@ func (s *Boinc) ByEmail(email BoincHash) (*BoincAccount, bool) {
 	return s.accounts.At(i), true
 }
 
-// Allowed are the names of the projects that an account allows, as protocol.Exchange wants them.
-func (s *Boinc) Allowed(b *BoincAccount) []string {
-	names := make([]string, len(b.Allow))
-	for i, id := range b.Allow {
+// Names returns the names of some projects, as protocol.Exchange wants them.
+func (s *Boinc) Names(projects []task.ProjectID) []string {
+	names := make([]string, len(projects))
+	for i, id := range projects {
 		names[i] = s.registry.projects.At(id).Name
 	}
 	return names
@@ -202,7 +204,7 @@ func (c *checker) boinc() {
 	s, hosts := &c.s.Boinc, uint32(0)
 	for i, b := range s.accounts.From(0) {
 		c.expect(s.placeOf[b.Account] == i, "account %d has two BOINC account records", b.Account)
-		c.expect(s.mayAllow(b.Allow, b.Asked), "V2: account %d allows the projects %v, but was shown only %d projects", b.Account, b.Allow, b.Asked)
+		c.expect(s.mayAllow(&BoincConsent{Allow: b.Allow, Asked: b.Asked, Trusted: b.Trusted}), "V2: account %d allows the projects %v, but was shown only %d projects", b.Account, b.Allow, b.Asked)
 		if b.Closed {
 			c.expect(b.Login == BoincLogin{} && len(b.Allow) == 0 && b.Public == BoincHash{}, "account %d is closed, but was not erased", b.Account)
 		} else {

@@ -18,17 +18,22 @@ const MaxBoincAllowed = 1024
 type BoincConsent struct {
 	Allow []task.ProjectID `msgpack:"p,omitempty"` // rising
 	Asked task.ProjectID   `msgpack:"q,omitempty"` // the last one that was shown
+	// Trusted are those of Allow whose own programs may run outside the sandbox. See task.BOINCApp.
+	Trusted []task.ProjectID `msgpack:"t,omitempty" since:"4"`
 }
 
-func (s *Boinc) mayAllow(allow []task.ProjectID, asked task.ProjectID) bool {
+func (s *Boinc) mayAllow(c *BoincConsent) bool {
+	if len(c.Trusted) > len(c.Allow) || slices.ContainsFunc(c.Trusted, func(id task.ProjectID) bool { return !slices.Contains(c.Allow, id) }) {
+		return false
+	}
 	before := task.ProjectID(0)
-	for _, id := range allow {
+	for _, id := range c.Allow {
 		if id <= before {
 			return false
 		}
 		before = id
 	}
-	return before <= asked && asked <= s.LastProject() && len(allow) <= MaxBoincAllowed
+	return before <= c.Asked && c.Asked <= s.LastProject() && len(c.Allow) <= MaxBoincAllowed
 }
 
 // CreateBoincAccount makes an account for BOINC's clients.
@@ -51,12 +56,13 @@ func (s *Boinc) create(c *CreateBoincAccount) Answer {
 	if s.registry.knows(c.Key) {
 		return refuse(keyInUse, c.Key)
 	}
-	if !s.mayAllow(c.Consent.Allow, c.Consent.Asked) {
+	if !s.mayAllow(&c.Consent) {
 		return refuse(badBoincConsent, MaxBoincAllowed)
 	}
 	id := s.registry.account(c.Key, c.Name)
 	place := pages.Append(&s.accounts, BoincAccount{
-		Account: id, Login: c.Login, Allow: slices.Clone(c.Consent.Allow), Asked: c.Consent.Asked, CrossProject: c.CrossProject, Public: c.Public,
+		Account: id, Login: c.Login, Allow: slices.Clone(c.Consent.Allow), Asked: c.Consent.Asked, Trusted: slices.Clone(c.Consent.Trusted),
+		CrossProject: c.CrossProject, Public: c.Public,
 	})
 	s.placeOf[id], s.byEmail[c.Login.Email] = place, place
 	return Answer{}
@@ -87,7 +93,7 @@ func (s *Boinc) change(c *ChangeBoincAccount) Answer {
 	if !ok {
 		return refuse(noBoincAccount)
 	}
-	if c.Consent != nil && !s.mayAllow(c.Consent.Allow, c.Consent.Asked) {
+	if c.Consent != nil && !s.mayAllow(c.Consent) {
 		return refuse(badBoincConsent, MaxBoincAllowed)
 	}
 	if why := c.appear(s.registry, was.Account); why != nil {
@@ -95,7 +101,7 @@ func (s *Boinc) change(c *ChangeBoincAccount) Answer {
 	}
 	b := s.accounts.Edit(s.placeOf[was.Account])
 	if c.Consent != nil {
-		b.Allow, b.Asked = slices.Clone(c.Consent.Allow), c.Consent.Asked
+		b.Allow, b.Asked, b.Trusted = slices.Clone(c.Consent.Allow), c.Consent.Asked, slices.Clone(c.Consent.Trusted)
 	}
 	b.CrossProject = cmp.Or(c.CrossProject, b.CrossProject)
 	b.Public = cmp.Or(c.Public, b.Public)

@@ -141,7 +141,7 @@ func (s *Boinc) importAccount(a *ImportedAccount, project task.ProjectID) {
 	}
 	id := s.registry.importAccount(a, project, s.TeamByOldID(a.Team))
 	place := pages.Append(&s.accounts, BoincAccount{
-		Account: id, Login: a.Login, Allow: []task.ProjectID{project}, Asked: project,
+		Account: id, Login: a.Login, Allow: []task.ProjectID{project}, Asked: project, Trusted: []task.ProjectID{project},
 		CrossProject: a.CrossProject, Public: a.Public, Imported: a.Imported, HidesHosts: a.HidesHosts,
 	})
 	s.placeOf[id], s.byEmail[a.Login.Email], s.old.accounts[a.Imported.ID] = place, place, id

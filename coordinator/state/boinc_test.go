@@ -55,7 +55,7 @@ func TestBoincAccountsChange(t *testing.T) {
 		describe := func(s *state.State) string {
 			b, _ := s.Boinc.ByKey(ada)
 			a := s.Account(b.Account)
-			return fmt.Sprintf("%s, listed as %s/%s, address %d, allows %v", a.Name, a.Listed, a.Team, b.Login.Email[0], s.Boinc.Allowed(b))
+			return fmt.Sprintf("%s, listed as %s/%s, address %d, allows %v", a.Name, a.Listed, a.Team, b.Login.Email[0], s.Boinc.Names(b.Allow))
 		}
 		if step.want == "" {
 			step.want = describe(w.s)

@@ -312,6 +312,6 @@ func (c *checker) attempts() {
 		c.expect(j.Attempts == made[i], "job %d counts %d attempts, but there are %d", i, j.Attempts, made[i])
 	}
 	err := errors.Join(fitsResults(&s.Work.trails, &s.Work.attempts), fitsResults(&s.Work.claims, &s.Work.attempts),
-		fitsResults(&s.Trust.kinds, &s.Work.attempts), fitsResults(&s.Trust.votes, &s.Work.attempts), s.Trust.classesFit(), s.sitesFit())
+		fitsResults(&s.Trust.kinds, &s.Work.attempts), fitsResults(&s.Trust.votes, &s.Work.attempts), s.Trust.classesFit(), s.sitesFit(), s.Work.uploadsFit())
 	c.expect(err == nil, "invalid checkpoint hashes, result groups or votes: %v", err)
 }

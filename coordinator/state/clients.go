@@ -24,9 +24,18 @@ func (c *SetMinClient) apply(s *State) Answer {
 
 // BoincApplication is the signed application that all coordinators give to BOINC clients. A record never changes.
 type BoincApplication struct {
-	List     string        `msgpack:"l"`           // the text of application.json
-	Programs []task.Digest `msgpack:"p,omitempty"` // the public blobs that it lists
-	Replaced []task.Digest `msgpack:"r,omitempty"` // the programs before those, which clients may still have to download
+	List     string        `msgpack:"l"`                     // the text of application.json
+	Programs []task.Digest `msgpack:"p,omitempty"`           // the public blobs that it lists
+	Replaced []task.Digest `msgpack:"r,omitempty"`           // the programs before those, which clients may still have to download
+	Projects []string      `msgpack:"o,omitempty" since:"4"` // those whose own programs it lists; sorted
+}
+
+// Unsandboxed returns the projects whose own programs BOINC clients may run. The receiver may be nil.
+func (a *BoincApplication) Unsandboxed() []string {
+	if a == nil {
+		return nil
+	}
+	return a.Projects
 }
 
 // Blobs returns the programs that must be kept. The receiver may be nil.
@@ -42,13 +51,14 @@ type SetBoincApplication struct {
 	Request  `msgpack:"q"`
 	List     string        `msgpack:"l"`
 	Programs []task.Digest `msgpack:"p,omitempty"`
+	Projects []string      `msgpack:"o,omitempty" since:"4"`
 }
 
 func (c *SetBoincApplication) apply(s *State) Answer {
 	if why := s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toServeBoinc); why != nil {
 		return refusal(why)
 	}
-	next := &BoincApplication{List: c.List, Programs: slices.Clone(c.Programs)}
+	next := &BoincApplication{List: c.List, Programs: slices.Clone(c.Programs), Projects: slices.Clone(c.Projects)}
 	switch old := s.cluster.BoincApplication; {
 	case old == nil:
 	case old.List == c.List:

@@ -142,6 +142,7 @@ var kinds = map[uint16]kind{
 	81:           {make: command[ArchiveJobs], since: 4},
 	82:           {make: command[FoldHosts], since: 4},
 	83:           {make: command[ImportBoinc], since: 4},
+	84:           {make: command[AddOutput], since: 4},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

@@ -21,7 +21,8 @@ type Conviction struct {
 	Account   task.AccountID `msgpack:"a,omitempty" since:"4"`
 	Version   task.VersionID `msgpack:"v,omitempty" since:"4"`
 	Finding   Finding        `msgpack:"f,omitempty" since:"4"`
-	// Blameless is set if the host and the referee have different architectures, so that an engine may be at fault.
+	// Blameless is set if the host and the referee have different architectures, so that an engine may be at fault, or
+	// if they may have run different versions of a BOINC application.
 	Blameless bool `msgpack:"b,omitempty" since:"4"`
 	// Only limits the conviction to the jobs of one native program. Such a program can read the clock, so no number of
 	// repeats proves that it is deterministic.
@@ -95,8 +96,9 @@ func (s *Registry) countWrong(host task.HostID) { s.hosts.Edit(host).Wrong++ }
 func (s *Trust) convictAccount(stage task.StageID, i uint64, host task.HostID, returned task.Digest, r *Ruling) {
 	j, h := s.work.jobOf(stage), s.registry.hosts.At(host)
 	c := Conviction{
-		Publisher: j.Account, Account: h.Account, Version: s.work.versionOf(stage), Blameless: h.Facts.Arch != r.Arch && !r.Rejects,
-		Finding: Finding{Job: j.ID, Level: s.work.stages.At(stage).Level, Index: i, Returned: returned, Accepted: r.vote().Output, At: s.cluster.Now},
+		Publisher: j.Account, Account: h.Account, Version: s.work.versionOf(stage),
+		Blameless: (h.Facts.Arch != r.Arch || s.work.boincApp(stage) != nil && h.Facts.CPU != r.CPU) && !r.Rejects,
+		Finding:   Finding{Job: j.ID, Level: s.work.stages.At(stage).Level, Index: i, Returned: returned, Accepted: r.vote().Output, At: s.cluster.Now},
 	}
 	if s.work.native(stage) {
 		c.Only = s.programOf(stage)

@@ -240,7 +240,7 @@ func (s *ballots) sort(slot uint32) {
 	for k, other := range s.work.attemptsAt(a.task()) {
 		if k != slot && other.hasResult() && other.Exit == a.Exit {
 			first = 0
-			if other.Output == a.Output && s.kinds.Of(k) != 0 {
+			if (other.Output == a.Output || s.work.sameFiles(slot, k)) && s.kinds.Of(k) != 0 {
 				s.kinds.Set(slot, s.kinds.Of(k))
 				return
 			}
@@ -312,6 +312,9 @@ func (s *Trust) sorted(stage task.StageID, pairs []Exam, equal []byte) {
 		like, b := s.work.attempts.find(first)
 		if a == nil || b == nil || s.kinds.Of(slot) != 0 || s.work.taskReleased(stage, result.Index) {
 			continue
+		}
+		if s.conflicts(slot, like) {
+			like = slot
 		}
 		if !said {
 			if s.unsaid(stage, result.Index) {

@@ -224,6 +224,7 @@ type Stall struct {
 	Project string
 	Native  bool
 	Memory  uint64
+	App     *task.BOINCApp
 }
 
 // Stalled describes a running stage if it is stalled, and otherwise returns nil.
@@ -237,6 +238,7 @@ func (s *Trust) Stalled(stage task.StageID) *Stall {
 		Project: s.registry.projects.At(s.work.jobOf(stage).Project).Name,
 		Native:  s.work.native(stage),
 		Memory:  s.work.limitsOf(stage).Memory,
+		App:     s.work.boincApp(stage),
 	}
 	seen := 0
 	for id, h := range s.registry.sampleOnline {

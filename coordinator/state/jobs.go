@@ -89,6 +89,11 @@ func (s *jobTable) proved(stage task.StageID) bool {
 	return st.Level == 0 && s.specs[st.Job].Prove != nil
 }
 
+// anyClass is task.JobSpec.AnyClass for a stage.
+func (s *jobTable) anyClass(stage task.StageID) bool {
+	return s.compared(stage) || s.boincApp(stage) != nil
+}
+
 // compared reports whether a program compares the results of a stage.
 func (s *jobTable) compared(stage task.StageID) bool {
 	return s.specs[s.stages.At(stage).Job].Compare != nil

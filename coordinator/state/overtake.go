@@ -30,9 +30,9 @@ func (c *Overtake) apply(s *State) (_ Answer) {
 }
 
 // MayOvertake reports whether somebody else may be given the task of an open attempt, too. Half of the attempts at a
-// task are kept for results that differ, or do not come.
+// task are kept for results that differ, or do not come. BOINC's volunteers keep an application's task until its deadline.
 func (s *Work) MayOvertake(a *Attempt) bool {
-	if a.State != AttemptOpen {
+	if a.State != AttemptOpen || s.boincApp(a.Stage) != nil && s.registry.hosts.At(a.Host).Facts.BOINC() {
 		return false
 	}
 	t := s.taskAt(a.task())

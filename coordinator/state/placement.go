@@ -30,7 +30,7 @@ func (s *Registry) setFacts(id task.HostID, f *protocol.HostFacts) {
 // Attempts that a host was given before it changed its class do not tell of which class their results are. They bind
 // nobody: else a task would wait for machines like one that nobody else has, and whoever likes could leave it so.
 func (s *Work) Alike(stage task.StageID, i uint64, class task.Class) bool {
-	if !s.hasRecord(stage, i) || s.compared(stage) {
+	if !s.hasRecord(stage, i) || s.anyClass(stage) {
 		return true
 	}
 	if s.Pinned(stage) {
@@ -56,7 +56,7 @@ func (s *Work) mayCompute(stage task.StageID, i uint64, host task.HostID) bool {
 	if h.Referee == 0 && !spec.Regions.Admit(h.Facts.Region) {
 		return false // a referee is the publisher's own, wherever he has it
 	}
-	if !s.native(stage) {
+	if !s.native(stage) || s.boincApp(stage) != nil && h.Facts.BOINC() {
 		return true
 	}
 	class := h.Facts.Class()

@@ -53,6 +53,9 @@ func (c *chaos) step() {
 		} else if c.rnd.IntN(3) == 0 {
 			s = compared(s)
 		}
+		if s.Meter == task.MeterLinuxAMD64 && c.version >= 4 && s.Split.Range.To%2 == 0 {
+			s.BOINC, s.Setup = &task.BOINCApp{Name: "app", Work: 7e9}, &task.Setup{Workspace: &task.Workspace{Results: []string{"a", "b"}}}
+		}
 		c.submit(s)
 	case p < 5:
 		c.cancelSome()
@@ -103,7 +106,7 @@ func (w *world) placed() {
 	for _, n := range w.s.ActiveJobs() {
 		stage := w.s.CurrentStage(n)
 		_, job := w.s.Job(n)
-		for i := uint64(0); w.isNative(stage) && job.Compare == nil && i < w.s.Stage(stage).Cursor; i++ {
+		for i := uint64(0); w.isNative(stage) && !job.AnyClass(w.s.Stage(stage).Level) && i < w.s.Stage(stage).Cursor; i++ {
 			classes := map[task.Class]bool{}
 			w.s.Attempts(stage, i, func(_ task.AttemptID, a *state.Attempt) {
 				if a.State.Counts() && a.Deadline-spec(1, 1).Limits.Deadline > w.s.Host(a.Host).Changed {
@@ -123,6 +126,9 @@ func (c *chaos) exchange() {
 	x := &state.Exchange{Request: c.request(h), Word: c.word()}
 	var rest []task.AttemptID
 	for _, id := range c.held[h] {
+		if n := byte(id); c.version >= 4 && n%4 != 0 { // most attempts have no use for a file
+			c.apply(&state.AddOutput{Attempt: id, File: task.OutputFile{Name: "out/" + string('a'+rune(n%2)), Digest: task.Digest{n % 3}}, Version: uint32(n % 2)})
+		}
 		switch c.rnd.IntN(8) {
 		case 0: // forgotten, never to return
 		case 1:

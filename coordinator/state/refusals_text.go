@@ -105,6 +105,7 @@ const (
 	roleTooLow
 	boincInUse
 	otherBoincImport
+	outputsTooLarge
 )
 
 // phrase identifies words that complete the text of a reason. These numbers are stored too.
@@ -246,6 +247,7 @@ var reasons = map[reason]struct {
 	roleTooLow:            {protocol.CodeNotAllowed, "your key has the role %s, and it takes the role %s to %s; sheaf operator keys lists whom to ask"},
 	boincInUse:            {protocol.CodeConflict, "this cluster already has BOINC accounts of its own; move the project to a new cluster"},
 	otherBoincImport:      {protocol.CodeConflict, "this cluster has already imported other BOINC data, for project %s; repeat that import unchanged, or use a new cluster"},
+	outputsTooLarge:       {protocol.CodeTooLarge, "the task's files exceed its output limit of %d bytes"},
 }
 
 var phrases = [...]string{

@@ -80,8 +80,11 @@ func (s *Work) giveBack(slot uint32, why protocol.Failure, ack protocol.Ack) pro
 }
 
 // possible returns as much of the work that a host counted as one core can have done since it was given the task. Only where
-// others cannot count the same does it matter: there is no telling otherwise how much it was.
+// others cannot count the same does it matter: there is no telling otherwise how much it was. A BOINC application's work is fixed.
 func (s *jobTable) possible(a *Attempt, work uint64) uint64 {
+	if app := s.boincApp(a.Stage); app != nil {
+		return app.Work
+	}
 	if s.SpreadOf(a.Stage) != validation.AnyWork {
 		return work
 	}
@@ -117,6 +120,9 @@ func (s *Work) recordResult(slot uint32, late bool, r Report) {
 		a.Exit, a.Work, a.Output = r.Exit, s.possible(a, r.Work), r.Output
 		a.Failure = protocol.FailureNone // it may have been overtaken
 		s.trails.Set(slot, r.Trail)
+		if u := s.uploads.Of(slot); u.List != "" && (!s.compared(a.Stage) || u.files().Digest() != r.Output) {
+			s.uploads.Forget(slot)
+		}
 		t.Reported++
 		s.countResult(a)
 		s.countClaim(slot, 1)

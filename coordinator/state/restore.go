@@ -286,7 +286,7 @@ func (s *Work) jobsFit() error {
 			return dangling("attempt", i)
 		}
 	}
-	return errors.Join(fitsResults(&s.trails, &s.attempts), fitsResults(&s.claims, &s.attempts), fitsResults(&s.trust.kinds, &s.attempts), s.trust.kindsFit(), s.trust.boundsFit())
+	return errors.Join(fitsResults(&s.trails, &s.attempts), fitsResults(&s.claims, &s.attempts), fitsResults(&s.trust.kinds, &s.attempts), s.trust.kindsFit(), s.trust.boundsFit(), s.uploadsFit())
 }
 
 // tasksFit: a task has a record unless it is sealed, and its attempts are a chain that ends.

@@ -195,7 +195,7 @@ func (s *Trust) contradicts(slot uint32, r *Ruling) bool {
 	case s.work.compared(a.Stage) && a.Exit == r.Outcome.Exit, s.work.proved(a.Stage) && a.Exit == 0:
 		return false // only the job's own program can tell
 	}
-	return !s.work.native(a.Stage) || h.Facts.CPU == r.CPU && h.Changed <= a.Deadline-s.work.limitsOf(a.Stage).Deadline
+	return !s.work.native(a.Stage) || s.work.boincApp(a.Stage) != nil || h.Facts.CPU == r.CPU && h.Changed <= a.Deadline-s.work.limitsOf(a.Stage).Deadline
 }
 
 // confirms reports whether a referee got the same result as an attempt.
@@ -260,7 +260,7 @@ func (s *Trust) contested(stage task.StageID, i uint64) bool {
 	for slot, a := range s.votesOf(t) {
 		for other, b := range s.votesOf(t) {
 			if other < slot && !s.agree(slot, other) && !s.work.compared(stage) && !s.work.proved(stage) &&
-				(s.work.Exact(stage) || s.registry.hosts.At(a.Host).Facts.CPU == s.registry.hosts.At(b.Host).Facts.CPU) {
+				(s.work.Exact(stage) || s.work.boincApp(stage) != nil || s.registry.hosts.At(a.Host).Facts.CPU == s.registry.hosts.At(b.Host).Facts.CPU) {
 				return true
 			}
 		}

@@ -60,6 +60,7 @@ const (
 	sectionFolded      uint16 = 76
 	sectionOldTeams    uint16 = 77
 	sectionOldHosts    uint16 = 78
+	sectionUploads     uint16 = 79
 )
 
 // maxSection bounds one frame of a snapshot, which is a page of records. What is in a record came with one command, of
@@ -146,6 +147,7 @@ func (s *State) tables() []section {
 		{sectionFolded, "folded hosts", list(&r.folded)},
 		{sectionOldTeams, "imported teams", list(&s.Boinc.oldTeams)},
 		{sectionOldHosts, "imported hosts", list(&s.Boinc.oldHosts)},
+		{sectionUploads, "uploads", packed(&w.uploads.Table, packUpload, unpackUpload, s.AttemptSlots)},
 	}
 }
 

@@ -15,6 +15,7 @@ type taskTable struct {
 	tasks    []*stageTables // by StageID
 	attempts Attempts
 	overflow pages.Table[uint32, Overflowed]   // of chunks that were released without some tasks
+	uploads  pages.Sparse[uint32, upload]      // of attempts with a task.BOINCApp
 	trails   pages.Sparse[uint32, task.Digest] // the checkpoint hashes of attempts (task.Trail)
 	claims   pages.Sparse[uint32, int64]       // the credit that results claimed, where a verdict has changed their work
 

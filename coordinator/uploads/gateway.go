@@ -65,7 +65,7 @@ func (s *Server) Continue(r *http.Request, o partial.Owner, offset, size int64, 
 
 // PutOutput stores an attempt's output on a majority of nodes, within both quotas. If the attempt can no longer be
 // reported, the content is left unread.
-func (s *Server) PutOutput(r *http.Request, host task.Key, id task.AttemptID, f task.OutputFile, content io.Reader) (err error) {
+func (s *Server) PutOutput(r *http.Request, host task.Key, id task.AttemptID, f task.OutputFile, content io.Reader) (stored bool, err error) {
 	var by untrusted
 	wanted, now := false, s.Node.Now()
 	s.Node.View(func(v *state.State) {
@@ -78,7 +78,8 @@ func (s *Server) PutOutput(r *http.Request, host task.Key, id task.AttemptID, f 
 		}
 	})
 	if err != nil || !wanted {
-		return err
+		return false, err
 	}
-	return s.putWhole(r.Context(), s.Outputs.Store, by, f.Digest, f.Size, content)
+	err = s.putWhole(r.Context(), s.Outputs.Store, by, f.Digest, f.Size, content)
+	return err == nil, err
 }

@@ -24,7 +24,7 @@ func (c *Census) markBlocked(v *state.State, n task.JobNumber, out *protocol.Job
 	case !needsHosts:
 	case lacking != "":
 		out.Blocked = "no-machines"
-	case c.tooNarrow(spec.SetupOf(st.Level).Cores()) && v.StageOpen(id) == 0:
+	case c.tooNarrow(spec.SetupOf(st.Level).Cores()) && v.StageOpen(id) == 0 && spec.BOINC == nil:
 		out.Blocked, out.Helps = "no-machines", "Resubmitting with a lower limits.cores, or volunteers who offer more cores."
 		out.WaitsFor = fmt.Sprintf("Each task needs %d cores, and no recently seen machine offers that many.", spec.Setup.Cores())
 	case c.deserted(v, n):

@@ -55,5 +55,6 @@ func Project(v *state.State, id task.ProjectID) protocol.ProjectView {
 	return protocol.ProjectView{
 		Name: p.Name, Description: p.Description, Picture: p.Picture.Sum(), Profile: p.Profile,
 		Owner: v.Account(p.Owner).Key, Credit: -p.Spent, Class: v.Shares.ClassOf(id), Until: p.Until,
+		Unsandboxed: slices.Contains(v.Cluster().BoincApplication.Unsandboxed(), p.Name),
 	}
 }

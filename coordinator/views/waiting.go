@@ -98,6 +98,8 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 		return "Volunteers have taken some of the tasks; not all have been handed out.", ""
 	case st.Begun() == st.Count:
 		return waitsForLast(v, id, j, spec, owner), ""
+	case spec.BOINCOf(st.Level) != nil:
+		return fmt.Sprintf("The job is waiting for BOINC clients that have a version of %s, enough memory and disk space, and their owners' consent.", spec.BOINC.Name), join
 	case protocol.NeedsOf(spec, st.Level).Disk > 0:
 		return fmt.Sprintf("The job is waiting for volunteers who allow native programs from project %s, run Linux on %s, and have %s of disk space for the job's image and inputs.",
 			project, native.Arch, mebibytes(protocol.NeedsOf(spec, st.Level).Disk)), join + "; sheaf client doctor shows a machine's image size limit, which depends on disk_mib"
@@ -121,6 +123,9 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 // lacks explains why the fleet cannot complete a level of a job. It returns empty strings if the fleet can.
 func lacks(spec *task.JobSpec, level uint8, sampled bool, there *Census, join string) (why, helps string) {
 	memory, native, check := spec.MemoryOf(level), task.PlatformOf(spec.MeterOf(level)), spec.CheckOf(level)
+	if spec.BOINCOf(level) != nil { // its clients keep scratch files on disk
+		memory = spec.Limits.Memory
+	}
 	accounts, roomy := len(there.accounts), there.roomy(memory)
 	checkers := there.checkers(spec.MeterOf(level), pinned.Pool(spec, level) != 0)
 	proved := spec.Prove != nil && level == 0
@@ -153,7 +158,7 @@ func lacks(spec *task.JobSpec, level uint8, sampled bool, there *Census, join st
 			"Resubmitting with a lower limits.memory, or volunteers who offer more memory (sheaf client --memory)."
 	case spec.MeterOf(level) == task.MeterPinnedAMD64 && there.pinnable < quorum:
 		return fmt.Sprintf("Each task needs %s with Linux and a CPU of x86-64 level 3 (AVX2), but the cluster has only %d.", needs, there.pinnable), join
-	case native.Native() && spec.Compare == nil && checkers < quorum:
+	case native.Native() && !spec.AnyClass(level) && checkers < quorum:
 		return fmt.Sprintf("Each task runs a native program for %s on %s, and needs results from %d different %s with the same CPU class, but no class has more than %d.",
 				native.OS, native.Arch, quorum, voters, checkers),
 			"More volunteers with such machines, or a comparison program (compare in the job file), so that different CPU classes can be used."
@@ -165,7 +170,7 @@ func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobS
 	st := v.Stage(id)
 	proved, waiting := spec.Prove != nil && st.Level == 0, v.WaitingCount(id) > 0
 	sameClass := ""
-	if task.PlatformOf(spec.MeterOf(st.Level)).Native() && spec.Compare == nil && v.Work.Pool(id) != pinned.All {
+	if task.PlatformOf(spec.MeterOf(st.Level)).Native() && !spec.AnyClass(st.Level) && v.Work.Pool(id) != pinned.All {
 		sameClass = " and the same CPU class as the machines that already ran them"
 	}
 	switch {

@@ -46,7 +46,7 @@ Starts three coordinators on this machine, and attaches BOINC's own client with 
     primes     the example primes, each task once by BOINC and once by Sheaf's client
     faults     the same while the leader is killed, and while a backup is restored
     kills      kills clients, applications and leaders, and counts what is lost
-    move       the cluster takes over the address, accounts and credit of an old server
+    move       the cluster takes over an old server's address, accounts, credit and program
 
 Exit code 3 if a result is lost or credited twice, or if a root is wrong.`
 }

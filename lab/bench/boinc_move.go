@@ -2,21 +2,28 @@ package bench
 
 import (
 	"context"
+	"embed"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/lab/boinctest"
 	"github.com/sheafgrid/sheaf/lab/processes"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // oldServer stands in for a BOINC server that has no work left. It tells clients who they are, and what credit they have.
@@ -58,7 +65,7 @@ func (s *boincStory) move(ctx context.Context) error {
 		Hosts: []boinctest.Host{{ID: 2, User: 41, Credit: 1000}, {ID: 1, User: 42, Credit: 600}},
 	}}
 	dir := filepath.Join(s.Dir, "orbits")
-	err := old.Write(dir)
+	err := writeOrbits(ctx, old.Project, dir)
 	if err == nil {
 		old.key, err = os.ReadFile(filepath.Join(dir, "keys", "code_sign_public"))
 	}
@@ -126,5 +133,64 @@ func (s *boincStory) move(ctx context.Context) error {
 	if strings.Contains(strings.Join(full.Lines(), "\n"), "Generated new computer") {
 		s.problem("the client was given another host ID")
 	}
-	return s.audit(ctx, nil, job)
+	own, err := s.ownProgram(ctx, dir)
+	if err != nil {
+		return err
+	}
+	return s.audit(ctx, nil, job, own)
+}
+
+// ownProgram has the clients compute a job with the project's own program, and then samples it in the sandbox.
+func (s *boincStory) ownProgram(ctx context.Context, dir string) (job protocol.JobView, err error) {
+	s.Say("Running the project's own program")
+	if _, err := s.Command(ctx, "import", "boinc", dir, "--jobs", filepath.Join(dir, "jobs.txt"), "--for-clients", "--out", "orbit-job"); err != nil {
+		return job, err
+	}
+	file := filepath.Join(s.Dir, "orbit-job", "job.yaml")
+	text, err := os.ReadFile(file)
+	if err == nil {
+		err = os.WriteFile(file, append(text, "project: examples\n"...), 0o600)
+	}
+	if err != nil {
+		return job, err
+	}
+	id, err := s.SubmitJob(ctx, file, "publisher.key")
+	if err != nil {
+		return job, err
+	}
+	if job, err = s.ended(ctx, id); err != nil {
+		return job, err
+	}
+	if _, err := s.Command(ctx, "job", "fetch", id.String(), "--out", "orbit-results", "--sample", "2", "--account", "publisher.key", "--server", s.servers()); err != nil {
+		return job, err
+	}
+	if got, _ := os.ReadFile(filepath.Join(s.Dir, "orbit-results", "tasks", "0000000001", "out", "out")); string(got) != "two words: Mars\n" {
+		s.problem("the second task's result is %q", got)
+	}
+	if !s.hasEnded(id, &job) || job.Sample == nil || job.Sample.State != protocol.SampleCertified {
+		s.problem("the job of the project's own program is not certified: %+v", job.Sample)
+	}
+	return job, nil
+}
+
+//go:embed orbit
+var orbitFiles embed.FS
+
+// writeOrbits writes a project with one application, which it compiles for this machine.
+func writeOrbits(ctx context.Context, p *boinctest.Project, dir string) error {
+	files, _ := fs.Sub(orbitFiles, "orbit") // the name is valid
+	if err := os.CopyFS(dir, files); err != nil {
+		return err
+	}
+	path := filepath.Join(dir, "orbit")
+	if out, err := exec.CommandContext(ctx, "cc", "-static", "-o", path, path+".c").CombinedOutput(); err != nil {
+		return fmt.Errorf("compiling the project's program: %w: %s", err, out)
+	}
+	program, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	platform := formats.PlatformOf(task.Platform{OS: runtime.GOOS, Arch: runtime.GOARCH})
+	p.Programs = map[string][]byte{"1.00/" + string(platform) + "/orbit_1.00": program}
+	return p.Write(dir)
 }

@@ -35,7 +35,8 @@ type Client struct {
 	Platform      formats.Platform
 	CodeSignKey   string
 	CrossProject  string
-	WantSeconds   int // 0: it asks for no work
+	WantSeconds   int    // 0: it asks for no work
+	Extra         string // further elements of each request, which override earlier ones
 	Jobs          []Job
 	Acked         []task.AttemptID // of the jobs that were acknowledged
 
@@ -49,6 +50,11 @@ type Job struct {
 	Done         bool
 	Exit         int    // if it is done
 	Stderr       []byte // likewise
+
+	// For a project's own program:
+	Version, CommandLine string            // the platform and the plan class; the arguments
+	Outputs              map[string]string // the files' names, by their open names
+	Uploaded             int               // how many of them the report lists
 }
 
 // NewClient makes a client of an account that asks for one task at a time. Its name makes its host_cpid.
@@ -111,7 +117,7 @@ func (c *Client) Request() []byte {
 <cross_project_id>%s</cross_project_id>
 `, c.Authenticator, c.Host, c.Seqno, c.WantSeconds, min(c.WantSeconds, 1), c.Platform, c.CodeSignKey, c.CrossProject)
 	c.Seqno++
-	b = append(b, c.machine...)
+	b = append(append(b, c.machine...), c.Extra...)
 	var held []byte
 	for _, j := range c.Jobs {
 		if !j.Done {
@@ -132,8 +138,8 @@ func (c *Client) Request() []byte {
 </stderr_txt>
 ]]>
 </stderr_out>
-</result>
-`, j.Name, len(j.Attempts), j.Exit, j.Stderr)
+%s</result>
+`, j.Name, max(1, len(j.Attempts)), j.Exit, j.Stderr, strings.Repeat("<file_info>\n</file_info>\n", j.Uploaded))
 	}
 	return fmt.Appendf(b, "<other_results>\n%s</other_results>\n</scheduler_request>\n", held)
 }
@@ -160,10 +166,14 @@ func (c *Client) Read(reply []byte) error {
 			c.Jobs = slices.Delete(c.Jobs, at, at+1)
 		}
 	}
-	tickets := All(reply, "xml_signature")
+	results := All(reply, "result")
 	for i, w := range All(reply, "workunit") {
-		job := Job{Name: Text(w, "name"), Ticket: string(bytes.TrimSpace(tickets[i]))}
-		if word, inline := strings.CutPrefix(Text(w, "command_line"), formats.Command+" "); inline {
+		job := Job{Name: Text(w, "name"), Ticket: Text(reply, "xml_signature"), CommandLine: Text(w, "command_line"), Outputs: map[string]string{}}
+		job.Version = strings.TrimSpace(Text(results[i], "platform") + " " + Text(results[i], "plan_class"))
+		for _, ref := range All(results[i], "file_ref") {
+			job.Outputs[Text(ref, "open_name")] = Text(ref, "file_name")
+		}
+		if word, inline := strings.CutPrefix(job.CommandLine, formats.Command+" "); inline {
 			j, err := formats.ParseArgument(word)
 			if err != nil {
 				return err
@@ -182,12 +192,15 @@ func (c *Client) find(name string) int {
 }
 
 // Upload is the request that uploads a job's result file.
-func (j *Job) Upload(file []byte) []byte {
+func (j *Job) Upload(file []byte) []byte { return j.UploadAs(j.Name+"_result", file) }
+
+// UploadAs is the request that uploads any file of a job.
+func (j *Job) UploadAs(name string, file []byte) []byte {
 	return fmt.Appendf(nil, `<data_server_request>
     <core_client_major_version>7</core_client_major_version>
 <file_upload>
 <file_info>
-<name>%s_result</name>
+<name>%s</name>
 <xml_signature>
 %s</xml_signature>
 <max_nbytes>%d</max_nbytes>
@@ -196,7 +209,7 @@ func (j *Job) Upload(file []byte) []byte {
 <md5_cksum>%x</md5_cksum>
 <offset>0</offset>
 <data>
-%s`, j.Name, j.Ticket, j.ResultBound(), len(file), md5.Sum(file), file)
+%s`, name, j.Ticket, j.ResultBound(), len(file), md5.Sum(file), file)
 }
 
 // All are the insides of all elements with a name.

@@ -7,6 +7,7 @@ import (
 	"crypto/rsa"
 	"errors"
 	"fmt"
+	"maps"
 	"math/big"
 	"os"
 	"path/filepath"
@@ -18,12 +19,13 @@ import (
 
 // Project is a BOINC project as its own server keeps it, with just the files and columns that a move reads.
 type Project struct {
-	Server string // such as https://example.org; the project is at /orbits/, and its scheduler at SchedulerPath
-	Time   int64  // of the latest contact and of all recent credit, in Unix seconds
-	Users  []User
-	Teams  []Team
-	Hosts  []Host
-	More   string // further statements for the dump
+	Server   string // such as https://example.org; the project is at /orbits/, and its scheduler at SchedulerPath
+	Time     int64  // of the latest contact and of all recent credit, in Unix seconds
+	Users    []User
+	Teams    []Team
+	Hosts    []Host
+	Programs map[string][]byte // of the application orbit, by the path below its folder, such as 1.00/PLATFORM/orbit
+	More     string            // further statements for the dump
 }
 
 // SchedulerPath is where a Project's clients call.
@@ -131,15 +133,42 @@ func (p *Project) Write(dir string) error {
 <upload_url>%[1]s/orbits_cgi/file_upload_handler</upload_url>
 </config></boinc>
 `
-	err = errors.Join(os.MkdirAll(filepath.Join(dir, "keys"), 0o700), os.MkdirAll(filepath.Join(dir, "html", "user"), 0o700))
-	for name, content := range map[string][]byte{
-		"config.xml": fmt.Appendf(nil, config, p.Server), "dump.sql": p.Dump(),
+	released := *p
+	if released.More, err = p.appTables(k); err != nil {
+		return err
+	}
+	files := map[string][]byte{
+		"config.xml": fmt.Appendf(nil, config, p.Server), "dump.sql": released.Dump(),
 		"keys/code_sign_public": keyText(public), "keys/code_sign_private": keyText(private),
 		"html/user/schedulers.txt": []byte(p.Schedulers()),
-	} {
-		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+	}
+	for name, content := range p.Programs {
+		files["apps/orbit/"+name] = content
+	}
+	for name, content := range files {
+		path := filepath.Join(dir, name)
+		err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600))
 	}
 	return err
+}
+
+// appTables returns More, followed by the tables in which update_versions records the programs and their signatures.
+func (p *Project) appTables(k *rsa.PrivateKey) (string, error) {
+	sql := p.More + "CREATE TABLE `app` (`id` int, `name` text, `deprecated` int, `beta` int);\nINSERT INTO `app` VALUES (1,'orbit',0,0);\n" +
+		"CREATE TABLE `platform` (`id` int, `name` text);\n"
+	versions := "CREATE TABLE `app_version` (`appid` int, `platformid` int, `version_num` int, `plan_class` text, `xml_doc` text, `deprecated` int, `beta` int);\n"
+	for i, name := range slices.Sorted(maps.Keys(p.Programs)) {
+		signature, err := rsa.SignPKCS1v15(nil, k, 0, []byte(hexMD5(string(p.Programs[name]))))
+		if err != nil {
+			return "", err
+		}
+		parts := strings.Split(name, "/")
+		platform, class, _ := strings.Cut(parts[1], "__")
+		sql += fmt.Sprintf("INSERT INTO `platform` VALUES (%d,'%s');\n", i+1, platform)
+		const row = "INSERT INTO `app_version` VALUES (1,%d,%s,'%s','<file_info>\\n<name>%s</name>\\n<file_signature>\\n%s</file_signature></file_info>',0,0);\n"
+		versions += fmt.Sprintf(row, i+1, strings.ReplaceAll(parts[0], ".", ""), class, parts[2], bytes.ReplaceAll(keyText(signature)[len("1024\n"):], []byte("\n"), []byte(`\n`)))
+	}
+	return sql + versions, nil
 }
 
 func keyText(numbers []byte) []byte {

@@ -10,6 +10,7 @@ package coordinatortest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,6 +47,7 @@ type Cluster struct {
 	bucket *coordinator.Bucket      // holds the blobs of a cluster that keeps them in one; nil: its nodes do
 	change func(*coordinator.Parts) // what else its nodes are made of; nil: nothing
 	domain string                   // ".NAME" for NewNamed
+	scheme string                   // "": http
 	admin  *Party                   // see operate
 
 	mu         sync.Mutex
@@ -128,6 +130,16 @@ func NewOf(tb testing.TB, n int, change func(*coordinator.Parts)) *Cluster {
 	return c
 }
 
+// NewBehindProxy is NewOf for nodes that advertise HTTPS addresses.
+func NewBehindProxy(tb testing.TB, n int, change func(*coordinator.Parts)) *Cluster {
+	tb.Helper()
+	c := &Cluster{TB: tb, change: change, scheme: "https"}
+	for range n {
+		c.Add("")
+	}
+	return c
+}
+
 // Newest is the node that was added last, by this goroutine or another.
 func (c *Cluster) Newest() *Node {
 	c.mu.Lock()
@@ -140,13 +152,13 @@ func (c *Cluster) Newest() *Node {
 func (c *Cluster) Add(replaces task.NodeID) *Node {
 	c.TB.Helper()
 	name := task.NodeID(fmt.Sprintf("n%d", len(c.Nodes)+1))
-	log := raft.NewInmemStore()
+	log, url := raft.NewInmemStore(), cmp.Or(c.scheme, "http")+"://"+string(name)+c.domain+".test"
 	node := &Node{
-		Name: name, URL: "http://" + string(name) + c.domain + ".test", public: blobs(c.TB), outputs: blobs(c.TB),
+		Name: name, URL: url, public: blobs(c.TB), outputs: blobs(c.TB),
 		raft: consensus.Stores{Log: c.Net.disk(log), Stable: log, Snapshots: raft.NewInmemSnapshotStore()},
 		identity: members.Identity{
 			Format: 2, Node: name, Cluster: c.ID(), Secret: append(bytes.Repeat([]byte{7}, 32-len(c.domain)), c.domain...), Authority: c.authority(),
-			URL: "http://" + string(name) + c.domain + ".test", Raft: string(name), Replaces: replaces,
+			URL: url, Raft: string(name), Replaces: replaces,
 		},
 	}
 	node.kept = collected(c.TB, node)

@@ -1,6 +1,7 @@
 package coordinatortest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -141,7 +142,7 @@ func (d direct) node(host string) *Node {
 	d.c.mu.Lock()
 	defer d.c.mu.Unlock()
 	for _, n := range d.c.Nodes {
-		if d.inside && host == string(n.Name) || !d.inside && "http://"+host == n.URL {
+		if d.inside && host == string(n.Name) || !d.inside && cmp.Or(d.c.scheme, "http")+"://"+host == n.URL {
 			return n
 		}
 	}

@@ -255,7 +255,7 @@ func (s *sampler) mismatch(ctx context.Context, i uint64) (Mismatch, error) {
 	}
 	if s.spec.Compare == nil || got.Exit != claimed.Exit { // no program has rejected it
 		m.Ruling = protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work}
-		if s.native(s.level) && !m.Failed && !slices.Contains(cpus, local.Class().CPU) {
+		if s.native(s.level) && s.spec.BOINCOf(s.level) == nil && !m.Failed && !slices.Contains(cpus, local.Class().CPU) {
 			return m, errOtherClass
 		}
 	}

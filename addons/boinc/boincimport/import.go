@@ -33,6 +33,7 @@ type Import struct {
 	inputs    map[string][]string // each job's path, by the name under which the program opens it
 	lines     [][]string          // the arguments of each task
 	results   []string
+	ignored   []string // those results that the validator does not compare
 	dirs      []string // of the results
 	resumes   bool
 	obstacles []string
@@ -86,7 +87,7 @@ const useContainer = "Put it into a container image (docs/use/containers.md)."
 func (m *Import) readCommandLines() {
 	for _, j := range m.jobs {
 		args := words(cmp.Or(j.commandLine, m.workunit.text("command_line")))
-		if m.class.passesThreads {
+		if m.class.Threads {
 			args = append(args, "--nthreads", strconv.Itoa(m.Cores))
 		}
 		m.lines = append(m.lines, args)
@@ -145,7 +146,7 @@ var (
 // chooseResults lists the output template's files. A program that ignores BOINC writes no logs of BOINC's, so all that it
 // writes is compared.
 func (m *Import) chooseResults() {
-	if !m.linked {
+	if !m.linked && !m.ForBOINC {
 		m.note("The program does not use BOINC's library, so it has no checkpoints or progress, and everything that it writes or prints is a result.")
 		return
 	}
@@ -160,6 +161,9 @@ func (m *Import) chooseResults() {
 			m.note("%s would contain timestamps, so you get its files unzipped. Check their patterns under results.", name)
 		default:
 			m.results = append(m.results, literal.Replace(path.Clean(name)))
+			if ref.has("no_validate") || i < len(infos) && infos[i].has("no_validate") {
+				m.ignored = append(m.ignored, m.results[len(m.results)-1])
+			}
 			if dir := path.Dir(name); dir != "." {
 				addOnce(&m.dirs, "%s", dir)
 			}
@@ -193,5 +197,5 @@ func (m *Import) review() {
 	if m.class.name != "" {
 		m.note("Under the plan class %s, each task gets limits.cores: %d (see --cores) and no GPU. CPU features are not checked.", m.class.name, m.Cores)
 	}
-	m.note("Your validator is not imported. Results must match byte for byte; see docs/use/checking.md for alternatives.")
+	m.note("Your validator is not imported. Results must match exactly, whichever machine computes them; to allow a tolerance, see docs/use/checking.md.")
 }

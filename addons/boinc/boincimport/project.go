@@ -9,10 +9,8 @@ package boincimport
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,6 +30,7 @@ type Source struct {
 	OutputTemplate string
 	Jobs           string // a file with lines for create_work --stdin; without it there is one job
 	Cores          int    // for each task; 0 means what the plan class needs
+	ForBOINC       bool   // BOINC clients are to compute the tasks too
 }
 
 // project is what the files say.
@@ -41,6 +40,7 @@ type project struct {
 	files    map[string]string // their paths, by the names under which a program opens them
 	copied   map[string]bool   // the names that have <copy_file/>
 	staged   map[string]string // the paths of the files under download, by name
+	listing  *element          // version.xml; nil without one
 	class    planClass
 	main     string   // the name of the program that BOINC starts
 	unlisted bool     // nothing says which files of a loose folder are the application's
@@ -51,13 +51,6 @@ type project struct {
 	jobs     []job
 }
 
-// planClass says how a version uses a machine.
-type planClass struct {
-	name          string
-	cores         int  // the fewest that it runs on
-	passesThreads bool // the command line ends with --nthreads
-}
-
 // job is a workunit.
 type job struct {
 	name        string
@@ -65,11 +58,15 @@ type job struct {
 	files       []string // for the places of the input template that name no file themselves
 }
 
+func newProject(from Source) *project {
+	return &project{Source: from, files: map[string]string{}, copied: map[string]bool{}, staged: map[string]string{}}
+}
+
 func read(ctx context.Context, from Source) (p *project, err error) {
 	if _, err := os.ReadDir(from.Dir); err != nil {
 		return nil, fmt.Errorf("%w; specify the directory of a BOINC project or of a single application", err)
 	}
-	p = &project{Source: from, files: map[string]string{}, copied: map[string]bool{}, staged: map[string]string{}}
+	p = newProject(from)
 	staged, _ := fs.Glob(os.DirFS(p.Dir), "download/*/*") // the pattern is valid
 	for _, file := range staged {
 		p.staged[filepath.Base(file)] = filepath.Join(p.Dir, file)
@@ -77,7 +74,7 @@ func read(ctx context.Context, from Source) (p *project, err error) {
 	if err := p.findVersion(ctx); err != nil {
 		return nil, err
 	}
-	p.Cores = max(1, cmp.Or(p.Cores, p.class.cores))
+	p.Cores = max(1, cmp.Or(p.Cores, p.class.Cores))
 	if err := p.readVersion(ctx); err != nil {
 		return nil, err
 	}
@@ -121,19 +118,17 @@ func (p *project) findVersion(ctx context.Context) error {
 	case !slices.Contains(apps, p.App):
 		return fmt.Errorf("%s contains the applications %s; choose one with --app", p.Dir, strings.Join(apps, ", "))
 	}
-	specs, err := readXML(ctx, filepath.Join(p.Dir, "plan_class_spec.xml"), "plan_classes")
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	specs, err := readPlanClasses(ctx, p.Dir)
+	if err != nil {
 		return err
 	}
 	dir := filepath.Join(p.Dir, "apps", p.App)
-	versions := folders(dir)
-	slices.SortFunc(versions, func(a, b string) int { return cmp.Compare(versionNumber(b), versionNumber(a)) })
-	for _, v := range versions {
+	for _, v := range newestFirst(dir) {
 		for _, arch := range []string{"amd64", "arm64"} {
 			linux := string(formats.PlatformOf(task.Platform{OS: "linux", Arch: arch}))
 			for _, platform := range folders(filepath.Join(dir, v)) { // sorted, so the plain one comes first
 				name, suffix, _ := strings.Cut(platform, "__")
-				if class := classOf(suffix, specs); name == linux && (p.version == "" || p.Cores > 1 && class.cores > 1 && p.class.cores <= 1) {
+				if class := classOf(suffix, specs); name == linux && (p.version == "" || p.Cores > 1 && class.Cores > 1 && p.class.Cores <= 1) {
 					p.version, p.class = filepath.Join(dir, v, platform), class
 				}
 			}
@@ -143,20 +138,6 @@ func (p *project) findVersion(ctx context.Context) error {
 		}
 	}
 	return Obstacles{fmt.Sprintf("%s has no version for 64-bit Linux. Build the program for Linux, or for WebAssembly (docs/use/porting.md).", dir)}
-}
-
-// classOf looks a plan class up in plan_class_spec.xml. Of the classes that are built into BOINC, only mt has threads.
-func classOf(name string, specs *element) planClass {
-	for _, spec := range specs.all("plan_class") {
-		if spec.text("name") == name {
-			cores := max(spec.number("avg_ncpus"), spec.number("min_ncpus"), min(spec.number("max_threads"), 2))
-			return planClass{name, int(min(math.Ceil(cores), task.MaxCores)), spec.has("nthreads_cmdline")}
-		}
-	}
-	if strings.Contains(name, "mt") {
-		return planClass{name, 2, true}
-	}
-	return planClass{name: name}
 }
 
 // versionNumber is BOINC's: 1.10 comes after 1.9.
@@ -178,11 +159,10 @@ func (p *project) readVersion(ctx context.Context) error {
 	}
 	listed := map[string]*element{}
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "version.xml" }) {
-		list, err := readXML(ctx, filepath.Join(p.version, "version.xml"), "version")
-		if err != nil {
+		if p.listing, err = readXML(ctx, filepath.Join(p.version, "version.xml"), "version"); err != nil {
 			return err
 		}
-		for _, f := range list.all("file") {
+		for _, f := range p.listing.all("file") {
 			physical := filepath.Base(f.text("physical_name"))
 			name := cmp.Or(f.text("logical_name"), physical)
 			listed[physical], p.files[name], p.copied[name] = f, filepath.Join(p.version, physical), f.has("copy_file")

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -140,6 +141,13 @@ func (m *Import) appendChecks(b []byte) []byte {
 	b = fmt.Appendf(b, "check:\n  replicate: %.0f # min_quorum, or else 2\n", quorum)
 	if most := unit.number("max_total_results"); most > 0 {
 		b = fmt.Appendf(b, "  max_attempts: %.0f # max_total_results\n", min(max(most, quorum), task.MaxAttempts))
+	}
+	if len(m.ignored) > 0 && quorum > 1 {
+		b = appendList(append(b, "compare:\n"...), "  ignore", m.ignored)
+	}
+	if m.ForBOINC {
+		work := cmp.Or(unit.number("credit")*formats.Cobblestone, unit.number("rsc_fpops_est"), 3600e9)
+		b = fmt.Appendf(b, "boinc:\n  app: %q\n  work: %.0fM # credit, or else rsc_fpops_est; a cobblestone is 432G\n", m.App, math.Ceil(work/1e6))
 	}
 	deadline := math.Ceil(min(cmp.Or(unit.number("delay_bound"), 7*day), float64(task.MaxDeadline)/1000))
 	cpu := math.Ceil(min(cmp.Or(unit.number("rsc_fpops_bound")/1e9, day), deadline*float64(m.Cores)))

@@ -48,6 +48,13 @@ type host struct {
 	credit   credit
 }
 
+// version is a row of app_version that is neither deprecated nor in beta.
+type version struct {
+	app, platform uint32
+	number        int
+	class, xml    string
+}
+
 type consentKey struct{ user, kind uint32 }
 
 type consent struct {
@@ -57,12 +64,14 @@ type consent struct {
 
 // database is what a move needs from a dump.
 type database struct {
-	users    []user
-	teams    []team
-	hosts    []host // only those with credit
-	apps     []string
-	consents map[consentKey]consent // the latest of each
-	export   uint32                 // the kind of consent that the statistics need; 0: none
+	users     []user
+	teams     []team
+	hosts     []host // only those with credit
+	versions  []version
+	apps      map[uint32]string // the names of those that are neither deprecated nor in beta
+	platforms map[uint32]string
+	consents  map[consentKey]consent // the latest of each
+	export    uint32                 // the kind of consent that the statistics need; 0: none
 
 	lastUser, lastHost uint32
 	latest             float64 // the last time at which credit was updated or a host called
@@ -71,11 +80,11 @@ type database struct {
 }
 
 func readDatabase(dump io.Reader) (d *database, err error) {
-	d = &database{consents: map[consentKey]consent{}}
+	d = &database{consents: map[consentKey]consent{}, apps: map[uint32]string{}, platforms: map[uint32]string{}}
 	table := func(row func(*sqldump.Row), columns ...string) sqldump.Table {
 		return sqldump.Table{Columns: columns, Row: func(r *sqldump.Row) error {
 			row(r)
-			if max(len(d.users), len(d.teams), len(d.hosts), len(d.apps), len(d.consents)) > maxRows {
+			if max(len(d.users), len(d.teams), len(d.hosts), len(d.versions), len(d.apps), len(d.platforms), len(d.consents)) > maxRows {
 				return fmt.Errorf("more than %d rows cannot be imported", maxRows)
 			}
 			return nil
@@ -88,7 +97,9 @@ func readDatabase(dump io.Reader) (d *database, err error) {
 		"user":         credited(d.addUser, "authenticator", "name", "email_addr", "passwd_hash", "cross_project_id", "create_time", "teamid", "show_hosts"),
 		"team":         credited(d.addTeam, "name", "create_time"),
 		"host":         credited(d.addHost, "userid", "rpc_time"),
-		"app":          table(d.addApp, "name", "deprecated"),
+		"app":          table(d.addApp, "id", "name", "deprecated", "beta"),
+		"platform":     table(d.addPlatform, "id", "name"),
+		"app_version":  table(d.addVersion, "appid", "platformid", "version_num", "plan_class", "xml_doc", "deprecated", "beta"),
 		"result":       table(d.addResult, "server_state", "outcome", "validate_state"),
 		"consent":      table(d.addConsent, "userid", "consent_type_id", "consent_time", "consent_flag"),
 		"consent_type": table(d.addConsentType, "id", "shortname", "enabled"),
@@ -145,9 +156,19 @@ func (d *database) addHost(r *sqldump.Row) {
 	}
 }
 
+func isWithdrawn(r *sqldump.Row) bool { return r.Number("deprecated") != 0 || r.Number("beta") != 0 }
+
 func (d *database) addApp(r *sqldump.Row) {
-	if r.Number("deprecated") == 0 {
-		d.apps = append(d.apps, r.Text("name"))
+	if !isWithdrawn(r) {
+		d.apps[r.ID("id")] = r.Text("name")
+	}
+}
+
+func (d *database) addPlatform(r *sqldump.Row) { d.platforms[r.ID("id")] = r.Text("name") }
+
+func (d *database) addVersion(r *sqldump.Row) {
+	if !isWithdrawn(r) {
+		d.versions = append(d.versions, version{r.ID("appid"), r.ID("platformid"), int(r.ID("version_num")), r.Text("plan_class"), r.Bytes("xml_doc")})
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package boincmove prepares a BOINC project's accounts, teams and credit for a cluster that replaces its server.
+// Package boincmove prepares a BOINC project's applications, accounts, teams and credit for a cluster that replaces its server.
 //
 // It reads the project's directory and a dump of its database, and changes neither. Email addresses, password hashes
 // and account keys stay in this process: the parts that it returns hold only what is derived from them. The same data
@@ -55,6 +55,9 @@ func Read(ctx context.Context, dir, dump string, progress Progress) (*Move, erro
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dump, err)
+	}
+	if err := m.readApps(ctx, dir, d); err != nil {
+		return nil, err
 	}
 	m.origin.At, m.origin.LastAccount, m.origin.LastHost = millis(d.latest), d.lastUser, d.lastHost
 	m.Unsettled = d.unsettled

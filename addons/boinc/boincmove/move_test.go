@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/boincmove"
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/lab/boinctest"
@@ -69,8 +70,7 @@ func TestReport(t *testing.T) {
 	p := &boinctest.Project{
 		Users: []boinctest.User{ada, gone, broken, {ID: 4, Name: "No password", Credit: 0.5}},
 		Hosts: []boinctest.Host{{ID: 1, User: 1, Credit: 60}, {ID: 2, User: 1, Credit: 40, IdleDays: 91}, {ID: 3, User: 2, Credit: 20}, {ID: 4, Credit: 1, IdleDays: -1e5}},
-		More: "INSERT INTO `result` VALUES (2,4,0,0),(3,5,1,0),(4,5,1,4),(5,2,0,0),(6,5,3,2);\nCREATE TABLE `post` (`id` int);\nINSERT INTO `post` VALUES (1),(2);\n" +
-			"CREATE TABLE `app` (`name` text, `deprecated` int);\nINSERT INTO `app` VALUES ('old',1),('search',0);\n",
+		More:  "INSERT INTO `result` VALUES (2,4,0,0),(3,5,1,0),(4,5,1,4),(5,2,0,0),(6,5,3,2);\nCREATE TABLE `post` (`id` int);\nINSERT INTO `post` VALUES (1),(2);\n",
 	}
 	dump := strings.NewReplacer(gone.Authenticator(), "deleted_1_2", broken.Authenticator(), "x").Replace(string(p.Dump()))
 	dir := write(t, p)
@@ -79,7 +79,7 @@ func TestReport(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.Key = ""
-	const want = "{Orbits@home [http://boinc.example.org/orbits/ http://boinc.example.org/orbits_cgi/file_upload_handler http://boinc.example.org/orbits_cgi/cgi]  2 0 1 100.5 3 3 true [search] " +
+	const want = "{Orbits@home [http://boinc.example.org/orbits/ http://boinc.example.org/orbits_cgi/file_upload_handler http://boinc.example.org/orbits_cgi/cgi]  2 0 1 100.5 3 3 true [] [] " +
 		"[{accounts that their owners have deleted 1} {accounts with an invalid or duplicate key or address 1} " +
 		"{passwords in an unknown form; the account keys still work 1} {computers idle for 90 days; their accounts keep the credit 1} {forum posts 2}]}"
 	if got := fmt.Sprint(m.Report); got != want {
@@ -149,4 +149,38 @@ func TestRefusals(t *testing.T) {
 	if _, err := read(t, t.TempDir(), p.Dump()); err == nil || !strings.Contains(err.Error(), "specify the BOINC project's directory") {
 		t.Errorf("an empty directory: %v", err)
 	}
+}
+
+func TestOnlyReleasedVersionsMove(t *testing.T) {
+	dir := write(t, &boinctest.Project{Users: []boinctest.User{{ID: 1}}, Programs: map[string][]byte{"1.00/windows_x86_64/old.exe": []byte("old"), "1.01/windows_x86_64/new.exe": []byte("new")}})
+	dump, err := os.ReadFile(filepath.Join(dir, "dump.sql"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	check := func(dump, want string) {
+		t.Helper()
+		m, err := read(t, dir, []byte(dump))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := m.LeftVersions
+		if len(m.Applications) > 0 {
+			list, err := formats.DecodeList(m.AddApps(nil, "orbits").List())
+			if err != nil {
+				t.Fatal(err)
+			}
+			got = append(got, "moves "+list.Files()[0].File)
+		}
+		if text := strings.Join(got, "; "); !strings.HasSuffix(text, want) {
+			t.Errorf("got %q, want it to end with %q", text, want)
+		}
+	}
+	check(string(dump), "moves new.exe")
+	check(strings.Replace(string(dump), ",0,0);\n-- Dump", ",1,0);\n-- Dump", 1), "with new.exe; moves old.exe")
+	check(strings.Replace(string(dump), "(1,'orbit',0,0)", "(1,'orbit',0,1)", 1), "with old.exe")
+	check(strings.Replace(string(dump), ",101,''", ",101,'mt'", 1), "with new.exe; moves old.exe")
+	if err := os.WriteFile(filepath.Join(dir, "apps", "orbit", "1.01", "windows_x86_64", "new.exe"), []byte("changed"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	check(string(dump), formats.ErrSignature.Error()+"; moves old.exe")
 }

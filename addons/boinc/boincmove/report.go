@@ -3,6 +3,8 @@ package boincmove
 import (
 	"maps"
 	"slices"
+
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 )
 
 // Report says what a move brings along, and what it leaves behind.
@@ -15,11 +17,12 @@ type Report struct {
 	Hosts     int      `json:"hosts"`
 	Credit    float64  `json:"credit"` // in cobblestones
 
-	LostCredit   float64  `json:"lost_credit"`  // of accounts that cannot be imported
-	Unsettled    int      `json:"unsettled"`    // results that would never get their credit
-	Unencrypted  bool     `json:"unencrypted"`  // clients use plain HTTP
-	Applications []string `json:"applications"` // whose programs stay behind
-	Left         []Left   `json:"left_behind"`
+	LostCredit   float64       `json:"lost_credit"` // of accounts that cannot be imported
+	Unsettled    int           `json:"unsettled"`   // results that would never get their credit
+	Unencrypted  bool          `json:"unencrypted"` // clients use plain HTTP
+	Applications []formats.App `json:"applications"`
+	LeftVersions []string      `json:"left_versions"` // of applications, each with the reason
+	Left         []Left        `json:"left_behind"`
 }
 
 // Left counts things of one kind that stay behind.
@@ -57,7 +60,6 @@ func (r *Report) note(what string, count int) {
 }
 
 func (r *Report) noteTables(d *database) {
-	r.Applications = d.apps
 	for _, table := range slices.Sorted(maps.Keys(leftTables)) {
 		if d.rows[table] > 0 {
 			r.note(leftTables[table], d.rows[table])

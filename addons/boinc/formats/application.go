@@ -27,6 +27,9 @@ const (
 // Platform is a system and processor in BOINC's words.
 type Platform string
 
+// Anonymous is what a client names as its platform if its owner supplies the programs.
+const Anonymous Platform = "anonymous"
+
 var platforms = map[Platform]task.Platform{
 	"x86_64-pc-linux-gnu":       {OS: "linux", Arch: "amd64"},
 	"aarch64-unknown-linux-gnu": {OS: "linux", Arch: "arm64"},
@@ -54,6 +57,7 @@ const ListName = "application.json"
 
 const (
 	listFormat = 1
+	appsFormat = 2       // of a list with Apps
 	maxList    = 1 << 20 // bytes
 )
 
@@ -64,6 +68,7 @@ type Application struct {
 	Key      PublicKey     `json:"key"`
 	Earlier  []Endorsement `json:"earlier_keys,omitempty"`
 	Versions []Version     `json:"versions"` // the newest of each platform
+	Apps     []App         `json:"apps,omitempty"`
 
 	dir string
 }
@@ -76,15 +81,36 @@ type Endorsement struct {
 
 // Version is what BOINC calls an app version. It has one file, its main program.
 type Version struct {
-	Platform  Platform    `json:"platform"`
-	Number    int         `json:"number"` // BOINC's version_num; it rises whenever the program changes
-	Sheaf     string      `json:"sheaf"`  // the program's own version
-	Meter     uint16      `json:"meter"`  // the newest that it knows: protocol.Exchange.Meter
-	File      string      `json:"file"`   // its name in the folder, and on clients
-	Size      int64       `json:"size"`   // bytes
+	Platform Platform `json:"platform"`
+	Number   int      `json:"number"` // BOINC's version_num; it rises whenever the program changes
+	Sheaf    string   `json:"sheaf"`  // the program's own version
+	Meter    uint16   `json:"meter"`  // the newest that it knows: protocol.Exchange.Meter
+	Signed
+}
+
+// Signed is a file that clients check against the code-signing key.
+type Signed struct {
+	File      string      `json:"file"` // its name in the folder, and on clients
+	Size      int64       `json:"size"` // bytes
 	SHA256    task.Digest `json:"sha256"`
 	MD5       MD5         `json:"md5"`
 	Signature Signature   `json:"signature"` // BOINC's file_signature
+	Path      string      `json:"-"`         // on this machine, if it is here
+}
+
+// Files returns all files that the list names. Versions may share a file, which is then returned for each of them.
+func (a *Application) Files() (files []*Signed) {
+	for i := range a.Versions {
+		files = append(files, &a.Versions[i].Signed)
+	}
+	for _, app := range a.Apps {
+		for _, v := range app.Versions {
+			for i := range v.Files {
+				files = append(files, &v.Files[i].Signed)
+			}
+		}
+	}
+	return files
 }
 
 // Label returns the version's number as BOINC shows it, such as 1.01.
@@ -99,14 +125,15 @@ func OpenApplication(ctx context.Context, dir string) (*Application, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, v := range a.Versions {
-		found, err := measure(filepath.Join(dir, v.File))
+	for _, v := range a.Files() {
+		v.Path = filepath.Join(dir, v.File)
+		found, err := Measure(v.Path)
 		if err != nil {
 			// Not wrapped: a folder that lacks a program is damaged, not missing.
 			return nil, fmt.Errorf("%v; copy the whole signed directory again", err)
 		}
 		if found.Size != v.Size || found.SHA256 != v.SHA256 || found.MD5 != v.MD5 {
-			return nil, fmt.Errorf("%s is not the program that was signed; copy the signed directory again", filepath.Join(dir, v.File))
+			return nil, fmt.Errorf("%s is not the program that was signed; copy the signed directory again", v.Path)
 		}
 	}
 	return a, nil
@@ -132,10 +159,10 @@ func DecodeList(b []byte) (*Application, error) {
 	if err := json.Unmarshal(b, a); err != nil {
 		return nil, malformed("%w", err)
 	}
-	if a.Format != listFormat {
-		return nil, malformed("it has format %d, but this version of Sheaf reads format %d", a.Format, listFormat)
+	if a.Format != listFormat && a.Format != appsFormat {
+		return nil, malformed("it has format %d, but this version of Sheaf reads formats %d and %d", a.Format, listFormat, appsFormat)
 	}
-	if len(a.Versions) == 0 || len(a.Earlier) >= MaxKeys {
+	if len(a.Versions)+len(a.Apps) == 0 || len(a.Earlier) >= MaxKeys {
 		return nil, malformed("it lists %d programs and %d earlier keys", len(a.Versions), len(a.Earlier))
 	}
 	for _, e := range a.Earlier {
@@ -150,6 +177,11 @@ func DecodeList(b []byte) (*Application, error) {
 		if v.Number < 1 || !programName.MatchString(v.File) {
 			return nil, malformed("invalid program name or version: %.100q, version %d", v.File, v.Number)
 		}
+	}
+	if err := a.checkApps(); err != nil {
+		return nil, malformed("%w", err)
+	}
+	for _, v := range a.Files() {
 		if err := a.Key.Verify(v.MD5, v.Signature); err != nil {
 			return nil, malformed("%s: %w", v.File, err)
 		}
@@ -176,7 +208,7 @@ func (a *Application) CheckReplaces(old *Application) error {
 			return fmt.Errorf("clients already have version %s for %s, and this application has no newer version; sign the programs again, using the directory that contains the clients' version", was.Label(), was.Platform)
 		}
 	}
-	return nil
+	return a.checkReplacesApps(old)
 }
 
 // For returns the version for the first of a client's platforms that has one, or nil.
@@ -207,6 +239,9 @@ func (a *Application) KeyFor(has string) (key PublicKey, endorsed Signature, kno
 	}
 }
 
+// IsSheaf reports whether the file is one of Sheaf's own programs.
+func (f *Signed) IsSheaf() bool { return programName.MatchString(f.File) }
+
 // Open opens a program by Version.File; the caller closes it. Any program in the folder will do, also one that was
 // signed earlier or since: while coordinators get a folder in turn, one may name a version that another must serve.
 func (a *Application) Open(name string) (*os.File, error) {
@@ -216,8 +251,9 @@ func (a *Application) Open(name string) (*os.File, error) {
 	return os.Open(filepath.Join(a.dir, name))
 }
 
-// measure returns the size and the digests of a file.
-func measure(path string) (v Version, err error) {
+// Measure returns the size and the digests of a file.
+func Measure(path string) (v Signed, err error) {
+	v.File, v.Path = filepath.Base(path), path
 	f, err := os.Open(path)
 	if err != nil {
 		return v, err

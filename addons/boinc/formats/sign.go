@@ -1,6 +1,7 @@
 package formats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,8 +35,8 @@ const firstNumber = 100
 
 // Sign adds programs to a folder, which it makes if need be, and signs all that the folder lists with the first of the
 // keys. A program replaces that of its platform; the files of replaced ones stay, for clients that were told of them.
-// The list is replaced last and as a whole, so the folder is good at every moment.
-func Sign(ctx context.Context, dir string, keys Keys, programs []Program) (*Application, error) {
+// apps replace those of their projects. The list is replaced last and as a whole, so the folder is good at every moment.
+func Sign(ctx context.Context, dir string, keys Keys, programs []Program, apps ...App) (*Application, error) {
 	a, err := OpenApplication(ctx, dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(programs) > 0:
@@ -57,7 +58,7 @@ func Sign(ctx context.Context, dir string, keys Keys, programs []Program) (*Appl
 			return nil, err
 		}
 	}
-	if err := a.sign(keys); err != nil {
+	if err := cmp.Or(a.addApps(apps), a.sign(keys)); err != nil {
 		return nil, err
 	}
 	return a, fsutil.WriteFileAtomic(filepath.Join(dir, ListName), a.List(), 0o644)
@@ -65,7 +66,7 @@ func Sign(ctx context.Context, dir string, keys Keys, programs []Program) (*Appl
 
 // CatchUp copies an application into a folder that lacks it or has an earlier version of it. Signing can then continue
 // with its version numbers. fetch returns the content of a program.
-func CatchUp(ctx context.Context, dir string, a *Application, fetch func(Version) ([]byte, error)) error {
+func CatchUp(ctx context.Context, dir string, a *Application, fetch func(*Signed) ([]byte, error)) error {
 	local, err := readList(ctx, dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -79,7 +80,7 @@ func CatchUp(ctx context.Context, dir string, a *Application, fetch func(Version
 	if err := fsutil.MkdirAllSync(dir, 0o755); err != nil {
 		return err
 	}
-	for _, v := range a.Versions {
+	for _, v := range a.Files() {
 		b, err := fetch(v)
 		if err != nil {
 			return err
@@ -111,13 +112,33 @@ func (a *Application) add(p Program, number int) error {
 	if err := fsutil.WriteFileAtomic(path, p.Bytes, 0o644); err != nil {
 		return err
 	}
-	v, err := measure(path)
+	file, err := Measure(path)
 	if err != nil {
 		return err
 	}
-	v.Platform, v.Number, v.Sheaf, v.Meter, v.File = p.Platform, number, p.Sheaf, p.Meter, name
+	v := Version{Platform: p.Platform, Number: number, Sheaf: p.Sheaf, Meter: p.Meter, Signed: file}
 	a.Versions = append(slices.DeleteFunc(a.Versions, func(old Version) bool { return old.Platform == p.Platform }), v)
 	slices.SortFunc(a.Versions, func(v, w Version) int { return strings.Compare(string(v.Platform), string(w.Platform)) })
+	return nil
+}
+
+// addApps copies applications into the folder and lists them.
+func (a *Application) addApps(apps []App) error {
+	old := *a
+	old.Apps = slices.Clone(a.Apps)
+	a.SetApps(apps)
+	if err := cmp.Or(a.checkApps(), a.checkReplacesApps(&old)); err != nil {
+		return err
+	}
+	for _, f := range (&Application{Apps: apps}).Files() {
+		b, err := fsutil.ReadRegular(f.Path, f.Size)
+		if err != nil || task.Sum(b) != f.SHA256 {
+			return cmp.Or(err, fmt.Errorf("%s changed while it was being read; run the command again", f.Path))
+		}
+		if err := fsutil.WriteFileAtomic(filepath.Join(a.dir, f.File), b, 0o644); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -130,8 +151,8 @@ func (a *Application) sign(keys Keys) (err error) {
 		}
 		a.Earlier = append(a.Earlier, e)
 	}
-	for i := range a.Versions {
-		if a.Versions[i].Signature, err = keys[0].Sign(a.Versions[i].MD5); err != nil {
+	for _, f := range a.Files() {
+		if f.Signature, err = keys[0].Sign(f.MD5); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -109,6 +110,8 @@ func FuzzKeysAndList(f *testing.F) {
 	f.Add(must(os.ReadFile("testdata/code_sign_private")))
 	f.Add(must(os.ReadFile("testdata/code_sign_public")))
 	f.Add(must(os.ReadFile(filepath.Join(dir, ListName))))
+	version := AppVersion{Platform: linux, Number: 100, Files: []AppFile{{Signed: must(Measure("testdata/code_sign_public")), OpenName: "main", Main: true}}}
+	f.Add(must(Sign(f.Context(), dir, keys, nil, App{Project: "science", Name: "fold", Versions: []AppVersion{version}})).List())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if keys, err := DecodeKeys(b); err == nil && !strings.HasPrefix(string(keys[0].Public()), keyHead) {
 			t.Error("a key without its size")
@@ -116,8 +119,8 @@ func FuzzKeysAndList(f *testing.F) {
 		if key, err := DecodePublicKey(b); err == nil && must(DecodePublicKey([]byte(key))) != key {
 			t.Error("a public key changes when it is read again")
 		}
-		if a, err := DecodeList(b); err == nil && !filepath.IsLocal(a.Versions[0].File) {
-			t.Errorf("it lists %q", a.Versions[0].File)
+		if a, err := DecodeList(b); err == nil && slices.ContainsFunc(a.Files(), func(f *Signed) bool { return !filepath.IsLocal(f.File) }) {
+			t.Errorf("it lists a file outside its folder: %s", b)
 		}
 	})
 }

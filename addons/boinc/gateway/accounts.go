@@ -197,7 +197,7 @@ type signUp struct {
 	credentials
 	name       string
 	invitation string
-	terms      task.ProjectID // the last project that the terms named which were shown
+	terms      shownTerms
 }
 
 // createAccount makes an account. Whoever asks again with the same address and password gets the same one, so an
@@ -229,7 +229,7 @@ func (s *Server) newAccount(r *http.Request, q signUp) (o owner, existed bool, e
 	c.Public = q.publicID(c.CrossProject)
 	var invited bool
 	s.Node.View(func(st *state.State) {
-		invited, c.Consent = st.Cluster().Policy.Invites(q.invitation), consentTo(min(q.terms, lastInTerms(st)))
+		invited, c.Consent = st.Cluster().Policy.Invites(q.invitation), q.terms.consent(st)
 	})
 	if !invited {
 		return o, false, deny(errorNoCreation, "A new account needs a valid invitation code. Ask the operators for it, and enter it at %s%s", s.URL, pathSignUp)

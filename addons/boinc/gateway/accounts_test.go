@@ -129,7 +129,7 @@ func (s site) record(accountKey string) (b state.BoincAccount, allowed string) {
 	a, _ := gateway.ParseAuthenticator(accountKey)
 	s.Leader().Node.View(func(st *state.State) {
 		if found, ok := st.Boinc.ByKey(protocol.PublicKey(a.AccountKey())); ok {
-			b, allowed = *found, strings.Join(st.Boinc.Allowed(found), " ")
+			b, allowed = *found, strings.Join(st.Boinc.Names(found.Allow), " ")
 		}
 	})
 	return b, allowed

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -78,8 +79,8 @@ func (s *Server) applicationView() (v protocol.BOINCApplication) {
 	return v
 }
 
-// CheckApplication returns the programs of a list, or why attached clients could not use it.
-func (s *Server) CheckApplication(ctx context.Context, p *protocol.BOINCApplication) (programs []task.Digest, err error) {
+// CheckApplication returns the command that publishes a list, or why attached clients could not use it.
+func (s *Server) CheckApplication(ctx context.Context, p *protocol.BOINCApplication) (*state.SetBoincApplication, error) {
 	list, current, origin := p.List, s.application(), s.origin()
 	if moving(origin) {
 		return nil, protocol.Refuse(protocol.CodeConflict, "%v", errMoving)
@@ -93,28 +94,39 @@ func (s *Server) CheckApplication(ctx context.Context, p *protocol.BOINCApplicat
 	if len(list) > protocol.MaxBOINCList {
 		return nil, protocol.Refuse(protocol.CodeTooLarge, "the list of programs has %d bytes; the limit is %d", len(list), protocol.MaxBOINCList)
 	}
-	var members []protocol.Member
-	s.Node.View(func(st *state.State) { members = views.Members(st) })
 	a, err := formats.DecodeList([]byte(list))
+	c := &state.SetBoincApplication{List: list, Projects: a.Projects()}
+	var members []protocol.Member
+	s.Node.View(func(st *state.State) {
+		members = views.Members(st)
+		if err == nil && !p.StartOver {
+			err = checkRunningJobs(st, a)
+		}
+		for _, name := range c.Projects {
+			if _, ok := st.ProjectByName(name); !ok { // or anybody could create it, and so own the programs
+				err = fmt.Errorf("there is no project named %.100q; its owner must create it first, with: sheaf project create", name)
+			}
+		}
+	})
 	if err == nil {
 		err = cmp.Or(CheckMembers(members), a.CheckReplaces(current), checkTrusted(origin, a))
 	}
 	if err != nil {
 		return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
 	}
-	for _, v := range a.Versions {
+	for _, v := range a.Files() {
 		found, err := s.moduleOf(ctx, v.SHA256)
 		switch {
 		case errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrUnavailable):
 			return nil, protocol.Refuse(protocol.CodeMissingBlob, "%s has not been uploaded", v.File)
 		case err != nil:
 			return nil, protocol.Refuse(protocol.CodeOverloaded, "%s cannot be read now: %v", v.File, err)
-		case found != module{v.Size, v.MD5} || !strings.Contains(v.File, "_"+v.SHA256.Short()+"_"):
+		case found != module{v.Size, v.MD5} || v.IsSheaf() && !strings.Contains(v.File, "_"+v.SHA256.Short()+"_"):
 			return nil, protocol.Refuse(protocol.CodeInvalid, "%s is not the program that was signed", v.File)
 		}
-		programs = append(programs, v.SHA256)
+		c.Programs = append(c.Programs, v.SHA256)
 	}
-	return programs, nil
+	return c, nil
 }
 
 // signedFolder follows the folder of the application, so that a new version or key needs no restart.

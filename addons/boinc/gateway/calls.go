@@ -114,9 +114,9 @@ func (s *Server) existsCall(x *writer, r *http.Request, form url.Values) error {
 }
 
 // createCall makes an account. boinccmd and some account managers show no terms and send no consent_flag: their users
-// accept the terms as they are now.
+// accept the terms as they are now, but not programs without a sandbox.
 func (s *Server) createCall(x *writer, r *http.Request, form url.Values) (err error) {
-	q := signUp{name: UserName(form.Get("user_name")), invitation: form.Get("invite_code"), terms: maxInTerms}
+	q := signUp{name: UserName(form.Get("user_name")), invitation: form.Get("invite_code"), terms: shownTerms{last: maxInTerms}}
 	if q.credentials, err = parseCredentials(form.Get("email_addr"), form.Get("passwd_hash")); err != nil {
 		return err
 	}
@@ -124,9 +124,12 @@ func (s *Server) createCall(x *writer, r *http.Request, form url.Values) (err er
 		return errNoConsent
 	}
 	if shown := r.PathValue("terms"); shown != "" {
-		if q.terms, err = parseProjectID(shown); err != nil {
+		if q.terms, err = parseTerms(shown); err != nil {
 			return err
 		}
+	}
+	if form.Get("consent_flag") != "1" {
+		q.terms.unsandboxed = nil
 	}
 	o, err := s.createAccount(r, q)
 	if err == nil {
@@ -143,6 +146,17 @@ func parseProjectID(text string) (task.ProjectID, error) {
 		return 0, deny(errorOther, "%.20q is not a valid project number.", text)
 	}
 	return task.ProjectID(n), nil
+}
+
+func parseProjectIDs(texts []string) (ids []task.ProjectID, _ error) {
+	for _, text := range texts {
+		id, err := parseProjectID(text)
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, id)
+	}
+	return ids, nil
 }
 
 // errorNumber is one of BOINC's, by which its programs choose their own words.

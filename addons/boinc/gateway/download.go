@@ -23,7 +23,12 @@ func notNow(w http.ResponseWriter) {
 }
 
 // ProgramPath returns the path at which coordinators serve a signed program.
-func ProgramPath(v formats.Version) string { return "/" + pathApplication + v.File }
+func ProgramPath(f *formats.Signed) string {
+	if f.IsSheaf() {
+		return "/" + pathApplication + f.File
+	}
+	return fmt.Sprintf("/%s%s/0/%d", pathBlob, f.SHA256, f.Size)
+}
 
 // serveApplication sends one of the signed programs.
 func (s *Server) serveApplication(w http.ResponseWriter, r *http.Request) {
@@ -100,19 +105,26 @@ type module struct {
 }
 
 func (s *Server) moduleOf(ctx context.Context, digest task.Digest) (module, error) {
-	m, ok := s.modules.Get(digest)
+	return s.measure(ctx, formats.File{Digest: digest, Blob: digest, Length: formats.WholeBlob})
+}
+
+// measure returns a file's size and MD5.
+func (s *Server) measure(ctx context.Context, f formats.File) (module, error) {
+	m, ok := s.modules.Get(f.Digest)
 	if ok {
 		return m, nil
 	}
-	b, err := s.Public.Open(ctx, digest)
+	b, err := s.Public.Open(ctx, f.Blob)
 	if err != nil {
-		return m, fmt.Errorf("module %s: %w", digest.Short(), err)
+		return m, fmt.Errorf("blob %s: %w", f.Blob.Short(), err)
 	}
 	defer b.Close()
-	m.size = b.Size()
-	if m.md5, err = formats.SumMD5(io.NewSectionReader(b, 0, m.size)); err != nil {
-		return m, fmt.Errorf("module %s: %w", digest.Short(), err)
+	if m.size = f.Length; f.Length == formats.WholeBlob {
+		m.size = b.Size()
 	}
-	s.modules.Put(digest, m, 1)
+	if m.md5, err = formats.SumMD5(io.NewSectionReader(b, f.Offset, m.size)); err != nil {
+		return m, fmt.Errorf("blob %s: %w", f.Blob.Short(), err)
+	}
+	s.modules.Put(f.Digest, m, 1)
 	return m, nil
 }

@@ -65,7 +65,7 @@ func aboutLevel(st *state.State, t *task.Task) (work float64, shared []task.Inpu
 
 // writeJobs writes jobs with all that they need: the application, and where each file is.
 func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []job, bases []string, now task.Millis) error {
-	writeProgram(x, c.application, rotated(bases, uint64(c.host.id)))
+	writeProgram(x, &c.application.Signed, rotated(bases, uint64(c.host.id)))
 	written := map[task.Digest]bool{}
 	for i := range jobs {
 		j := &jobs[i]
@@ -85,7 +85,7 @@ func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []jo
 			if !written[f.Digest] {
 				written[f.Digest] = true
 				turn := uint64(c.host.id) + uint64(f.Digest[0])
-				if err := s.writeFile(ctx, x, f, j.shared, rotated(bases, turn)); err != nil {
+				if err := s.writeFile(ctx, x, f, f.Length == formats.WholeBlob, j.shared, rotated(bases, turn)); err != nil {
 					return err
 				}
 			}
@@ -110,10 +110,10 @@ func rotated(bases []string, turn uint64) []string {
 	return slices.Concat(bases[first:], bases[:first])
 }
 
-func writeProgram(x *writer, v *formats.Version, bases []string) {
+func writeProgram(x *writer, v *formats.Signed, bases []string) {
 	x.open("file_info")
 	x.text("name", v.File)
-	x.urls("download_url", bases, pathApplication+v.File)
+	x.urls("download_url", bases, ProgramPath(v)[1:])
 	x.flag("executable")
 	x.verbatim("file_signature", string(v.Signature))
 	x.integer("nbytes", v.Size)
@@ -146,23 +146,25 @@ const (
 	inputKept  = 60 * 60 // it may have gigabytes
 )
 
-// writeFile says where a module or an input is. An input has no MD5, which would mean reading it here: the application
-// checks its digest.
-func (s *Server) writeFile(ctx context.Context, x *writer, f formats.File, shared []task.Input, bases []string) error {
+// writeFile says where a module or an input is. An MD5 means reading the file here, so the inputs of Sheaf's own program
+// go without one: it checks their digests itself.
+func (s *Server) writeFile(ctx context.Context, x *writer, f formats.File, withMD5 bool, shared []task.Input, bases []string) error {
 	x.open("file_info")
 	x.text("name", f.Digest.String())
 	if f.Length == formats.WholeBlob {
-		m, err := s.moduleOf(ctx, f.Blob)
-		if err != nil {
-			return err
-		}
-		f.Length = m.size
-		x.text("md5_cksum", string(m.md5))
 		x.flag("sticky")
 		x.integer("sticky_lifetime", moduleKept)
 	} else if slices.ContainsFunc(shared, func(in task.Input) bool { return in.Blob == f.Digest }) {
 		x.flag("sticky")
 		x.integer("sticky_lifetime", inputKept)
+	}
+	if withMD5 {
+		m, err := s.measure(ctx, f)
+		if err != nil {
+			return err
+		}
+		f.Length = m.size
+		x.text("md5_cksum", string(m.md5))
 	}
 	x.integer("nbytes", f.Length)
 	x.urls("download_url", bases, fmt.Sprintf("%s%s/%d/%d", pathBlob, f.Blob, f.Offset, f.Length))
@@ -199,26 +201,33 @@ func (j *job) writeWorkunit(x *writer, command string, files []formats.File) {
 
 // writeResult writes what a job leaves, and until when.
 func (j *job) writeResult(x *writer, v *formats.Version, ticket string, bases []string, now task.Millis) {
-	x.open("file_info")
-	x.text("name", j.name+resultSuffix)
-	x.integer("max_nbytes", j.ResultBound())
-	x.urls("upload_url", bases, uploadPath(ticket))
-	x.verbatim("xml_signature", ticket)
-	x.close("file_info")
-
-	x.open("result")
-	x.text("name", j.name)
-	x.text("wu_name", j.name)
-	x.integer("report_deadline", (int64(now)+int64(j.Attempts[0].DeadlineMillis))/1000)
+	writeUpload(x, j.name+resultSuffix, j.ResultBound(), ticket, bases)
+	beginResult(x, j.name, now+task.Millis(j.Attempts[0].DeadlineMillis))
 	x.text("platform", string(v.Platform))
 	x.integer("version_num", int64(v.Number))
-	x.flag("report_immediately")
 	x.open("file_ref")
 	x.text("file_name", j.name+resultSuffix)
 	x.text("open_name", formats.ResultName)
 	x.flag("optional")
 	x.close("file_ref")
 	x.close("result")
+}
+
+func writeUpload(x *writer, name string, most int64, ticket string, bases []string) {
+	x.open("file_info")
+	x.text("name", name)
+	x.integer("max_nbytes", most)
+	x.urls("upload_url", bases, uploadPath(ticket))
+	x.verbatim("xml_signature", ticket)
+	x.close("file_info")
+}
+
+func beginResult(x *writer, name string, deadline task.Millis) {
+	x.open("result")
+	x.text("name", name)
+	x.text("wu_name", name)
+	x.integer("report_deadline", unixTime(deadline))
+	x.flag("report_immediately")
 }
 
 // urls writes a path at every coordinator. The client tries one after the other.

@@ -27,13 +27,19 @@ const (
 )
 
 const (
-	otherCodeKey   = "This project signs its application with a key that this computer does not know. If the project has announced a new key, remove the project and add it again."
-	oldApplication = "This project has withdrawn the current version of its application. You will get tasks again when a new version is published; you need not do anything."
-	littleDisk     = "Tasks need 512 MB of disk space. Free some, or let BOINC use more in its computing preferences."
+	otherCodeKey      = "This project signs its application with a key that this computer does not know. If the project has announced a new key, remove the project and add it again."
+	oldApplication    = "This project has withdrawn the current version of its application. You will get tasks again when a new version is published; you need not do anything."
+	anonymousPlatform = "This project does not support anonymous platforms. To get its own programs, remove app_info.xml and restart BOINC."
+	noTrickles        = "This project does not support trickle messages, and has discarded them."
+	littleDisk        = "Tasks need 512 MB of disk space. Free some, or let BOINC use more in its computing preferences."
 )
 
 func noApplication(p formats.Platform) string {
 	return fmt.Sprintf("This project has no application for computers of type %s.", shown([]byte(p), 64))
+}
+
+func askForTrust(project, accountPage string) string {
+	return fmt.Sprintf("%s has programs that run without a sandbox, as in any other BOINC project. To get their tasks, the account's owner must agree at %s", project, accountPage)
 }
 
 // Priorities of messages.
@@ -91,8 +97,10 @@ func noWork(r task.Reason, accountPage string) (text, priority string) {
 		return "This computer has reached a limit on tasks in progress.", inLog
 	case task.ReasonMemory:
 		return "The available tasks need more memory than BOINC's limit for when this computer is in use. You can raise that limit in the computing preferences.", inLog
-	case task.ReasonNative, task.ReasonPlatform, task.ReasonClass, task.ReasonImage:
-		return "The available tasks are native programs, which this project never runs under BOINC.", inLog
+	case task.ReasonNative, task.ReasonPlatform, task.ReasonClass:
+		return "The available tasks need programs that this project does not provide for this computer.", inLog
+	case task.ReasonImage:
+		return "The available tasks need more disk space. You can raise BOINC's limit in the computing preferences.", inLog
 	case task.ReasonRegion:
 		return "The available tasks are only for computers in certain countries, and BOINC does not say where this one is.", inLog
 	case task.ReasonOutdated:

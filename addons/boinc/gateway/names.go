@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"crypto/ed25519"
+	"crypto/subtle"
 	"strconv"
 	"strings"
 
@@ -31,8 +32,25 @@ func jobName(attempts []protocol.Attempt) string {
 	return string(b[:len(b)-1])
 }
 
+// appJobName adds the version to the name of a job with a project's own program, and outputName the number of a file.
+func appJobName(a *protocol.Attempt, version uint32) string {
+	return jobName([]protocol.Attempt{*a}) + "." + strconv.FormatUint(uint64(version), nameBase)
+}
+
+func outputName(job string, k int) string { return job + "." + strconv.Itoa(k) }
+
+// parseName splits a name that one of those two has made. In other names, the version is 0.
+func parseName(name string) (job string, version uint32, output int) {
+	job, rest, _ := strings.Cut(name, ".")
+	text, number, _ := strings.Cut(rest, ".")
+	id, _ := strconv.ParseUint(text, nameBase, 32) // else 0
+	k, _ := strconv.ParseUint(number, 10, 8)
+	return job, uint32(id), int(k)
+}
+
 // AttemptsOf are those that a job's name stands for; none if it is no such name.
 func AttemptsOf(name string) (ids []task.AttemptID) {
+	name, _, _ = parseName(name)
 	_, name, _ = strings.Cut(name, "_")
 	first, lows, _ := strings.Cut(name, "_")
 	high, err := strconv.ParseUint(first, nameBase, 32)
@@ -66,8 +84,15 @@ func (s *Server) ticket(c *contact) string {
 	return ticket
 }
 
-func isTicket(text string, account, host task.Key) bool {
-	return weakHostKey(text) == host || ed25519.Verify(account[:], ticketText(host), protocol.DecodeSignature(text))
+func (s *Server) isTicket(text string, account, host task.Key) bool {
+	if known, ok := s.tickets.Get(host); ok && subtle.ConstantTimeCompare([]byte(text), []byte(known)) == 1 || weakHostKey(text) == host {
+		return true
+	}
+	if !ed25519.Verify(account[:], ticketText(host), protocol.DecodeSignature(text)) {
+		return false
+	}
+	s.tickets.Put(host, protocol.EncodeSignature(protocol.DecodeSignature(text)), 1)
+	return true
 }
 
 func ticketText(host task.Key) []byte { return []byte("sheaf boinc upload 1\n" + host.String() + "\n") }

@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"crypto/md5"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -37,7 +38,7 @@ func (s *Server) sendForm(w http.ResponseWriter, kind web.BoincFormKind, entered
 	}
 	if kind == web.BoincSignUp {
 		s.Node.View(func(st *state.State) {
-			page.Terms, page.LastProject, page.ByInvitation = s.termsOfUse(st), lastInTerms(st), !st.Cluster().Policy.Invites("")
+			page.Terms, page.TermsID, page.ByInvitation = s.termsOfUse(st), currentTerms(st).String(), !st.Cluster().Policy.Invites("")
 		})
 	}
 	s.SendPage(w, status, func(top web.Top) web.Page { page.Top = top; return page })
@@ -88,7 +89,7 @@ func (s *Server) submitSignUp(r *http.Request, form url.Values) (_ *web.BoincAcc
 	if !form.Has("terms") {
 		return nil, errNoConsent
 	}
-	if q.terms, err = parseProjectID(form.Get("terms")); err != nil {
+	if q.terms, err = parseTerms(form.Get("terms")); err != nil {
 		return nil, err
 	}
 	o, err := s.createAccount(r, q)
@@ -175,12 +176,13 @@ func chosenProjects(key task.Key, form url.Values) (_ state.Command, err error) 
 	if consent.Asked, err = parseProjectID(form.Get("shown")); err != nil {
 		return nil, err
 	}
-	for _, text := range form["allow"] {
-		id, err := parseProjectID(text)
-		if err != nil {
-			return nil, err
+	if consent.Allow, err = parseProjectIDs(form["allow"]); err != nil {
+		return nil, err
+	}
+	for _, id := range consent.Allow {
+		if form.Has(fmt.Sprint("trust-", id)) {
+			consent.Trusted = append(consent.Trusted, id)
 		}
-		consent.Allow = append(consent.Allow, id)
 	}
 	slices.Sort(consent.Allow)
 	return &state.ChangeBoincAccount{Key: key, Consent: &consent}, nil
@@ -220,7 +222,10 @@ func (s *Server) accountPage(id task.AccountID, pass, done string) *web.BoincAcc
 		for id := page.LastProject; id > 0; id-- {
 			_, allowed := slices.BinarySearch(b.Allow, id)
 			p := st.Project(id)
-			page.Projects = append(page.Projects, web.BoincProject{ID: id, Name: p.Name, Title: p.Profile.Sanitized().Title, Description: p.Description, Allowed: allowed, New: id > b.Asked})
+			page.Projects = append(page.Projects, web.BoincProject{
+				ID: id, Name: p.Name, Title: p.Profile.Sanitized().Title, Description: p.Description, Allowed: allowed, New: id > b.Asked,
+				Unsandboxed: slices.Contains(st.Cluster().BoincApplication.Unsandboxed(), p.Name), Trusted: slices.Contains(b.Trusted, id),
+			})
 		}
 		st.Boinc.Hosts(id, func(id task.HostID, c state.BoincCredit) {
 			h := st.Host(id)

@@ -60,11 +60,54 @@ func consentTo(last task.ProjectID) state.BoincConsent {
 	return c
 }
 
+// shownTerms identifies the terms that somebody has seen.
+type shownTerms struct {
+	last        task.ProjectID
+	unsandboxed []task.ProjectID // the projects of which they said so
+}
+
+func currentTerms(st *state.State) shownTerms {
+	terms := shownTerms{last: lastInTerms(st)}
+	for _, name := range st.Cluster().BoincApplication.Unsandboxed() {
+		if id, _ := st.ProjectByName(name); id <= terms.last {
+			terms.unsandboxed = append(terms.unsandboxed, id)
+		}
+	}
+	return terms
+}
+
+// String returns the numbers of the projects, such as 7-2-5.
+func (t shownTerms) String() string {
+	text := fmt.Sprint(t.last)
+	for _, id := range t.unsandboxed {
+		text += fmt.Sprint("-", id)
+	}
+	return text
+}
+
+func parseTerms(text string) (shownTerms, error) {
+	ids, err := parseProjectIDs(strings.SplitN(text, "-", maxInTerms+1))
+	if err != nil {
+		return shownTerms{}, err
+	}
+	return shownTerms{ids[0], ids[1:]}, nil
+}
+
+// consent returns what somebody agrees to by accepting the terms.
+func (t shownTerms) consent(st *state.State) state.BoincConsent {
+	now := currentTerms(st)
+	c := consentTo(min(t.last, now.last))
+	c.Trusted = slices.DeleteFunc(now.unsandboxed, func(id task.ProjectID) bool { return id > t.last || !slices.Contains(t.unsandboxed, id) })
+	return c
+}
+
 // termsOfUse are paragraphs of plain text. Of a project they have only the name: its description is a stranger's text.
 func (s *Server) termsOfUse(st *state.State) []string {
-	var names []string
-	for _, id := range consentTo(lastInTerms(st)).Allow {
-		names = append(names, st.Project(id).Name)
+	names := st.Boinc.Names(consentTo(lastInTerms(st)).Allow)
+	safety := "All tasks run in a sandbox, and see none of your files and no network. Native programs of projects never run."
+	if own := st.Boinc.Names(currentTerms(st).unsandboxed); len(own) > 0 {
+		safety = fmt.Sprintf("You let these projects run their own programs without a sandbox: %s. As in any other BOINC project, "+
+			"such a program can do whatever BOINC itself can do on your computer. Other projects' tasks run in a sandbox.", strings.Join(own, ", "))
 	}
 	allowed := "There is no project here yet, so you allow none."
 	if len(names) > 0 {
@@ -73,7 +116,7 @@ func (s *Server) termsOfUse(st *state.State) []string {
 	terms := []string{
 		allowed,
 		"Any other project waits for your yes. You can change your choice at any time at " + s.URL + pathAccount,
-		"All tasks run in a sandbox, and see none of your files and no network. Native programs of projects never run.",
+		safety,
 		"We keep your name, a hash of your email address, your credit, and some facts about your computers, such as system and memory. We send no email. No list shows your name unless you ask for it. You can close your account at any time.",
 	}
 	for line := range strings.Lines(st.Cluster().Policy.BoincTerms) {
@@ -121,7 +164,7 @@ func (s *Server) serveProjectConfig(w http.ResponseWriter, r *http.Request) {
 	x.integer("min_passwd_length", minPassword)
 	s.Node.View(func(st *state.State) {
 		x.text("name", projectName(st))
-		x.text("web_rpc_url_base", fmt.Sprintf("%sboinc/terms/%d/", s.URL, lastInTerms(st)))
+		x.text("web_rpc_url_base", fmt.Sprintf("%sboinc/terms/%s/", s.URL, currentTerms(st)))
 		if !st.Cluster().Policy.Invites("") {
 			x.flag("invite_code_required")
 			x.flag("client_account_creation_disabled") // it has no field for the code, and sends people to the site
@@ -130,9 +173,9 @@ func (s *Server) serveProjectConfig(w http.ResponseWriter, r *http.Request) {
 	})
 	if a := s.application(); a != nil { // by these it warns of a computer that would get no work
 		x.open("platforms")
-		for _, v := range a.Versions {
+		for _, platform := range a.Platforms() {
 			x.open("platform")
-			x.text("platform_name", string(v.Platform))
+			x.text("platform_name", string(platform))
 			x.close("platform")
 		}
 		x.close("platforms")

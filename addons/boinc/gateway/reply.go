@@ -44,9 +44,12 @@ func (s *Server) reply(ctx context.Context, c *contact, answer *protocol.Exchang
 	x.decimal("next_rpc_delay", max(next, time.Duration(answer.NextMillis)*time.Millisecond).Seconds())
 	var bases []string
 	var jobs []job
+	var own []appJob
 	var images []image
 	s.Node.View(func(st *state.State) {
-		bases, jobs = s.bases(st), bundle(st, answer.Attempts, int(c.facts.Cores))
+		var sandboxed []protocol.Attempt
+		own, sandboxed = c.splitJobs(st, answer.Attempts)
+		bases, jobs = s.bases(st), bundle(st, sandboxed, int(c.facts.Cores))
 		images = imagesOf(st, c.held, jobs)
 		s.writeAccount(x, st, c)
 	})
@@ -58,8 +61,10 @@ func (s *Server) reply(ctx context.Context, c *contact, answer *protocol.Exchang
 	for _, name := range unneeded(c.held, answer.Cancel) {
 		x.named("result_abort", name)
 	}
-	for _, resource := range []string{"NVIDIA", "ATI", "intel_gpu", "apple_gpu"} {
-		x.text("no_rsc_apps", resource)
+	for _, d := range c.devices {
+		if d.gpu != "" && len(d.choices) == 0 {
+			x.text("no_rsc_apps", shown([]byte(d.gpu), 64))
+		}
 	}
 	if app := c.signed; app != nil {
 		key, endorsed, _ := app.KeyFor(c.codeSignKey)
@@ -71,8 +76,9 @@ func (s *Server) reply(ctx context.Context, c *contact, answer *protocol.Exchang
 			return nil, err
 		}
 	}
+	err := s.writeAppJobs(ctx, x, c, own, bases, answer.Time)
 	x.close("scheduler_reply")
-	return x, nil
+	return x, err
 }
 
 func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
@@ -114,8 +120,14 @@ func (s *Server) writeAccount(x *writer, st *state.State, c *contact) {
 }
 
 func (s *Server) writeMessages(x *writer, c *contact, answer *protocol.ExchangeReply) {
-	asked := c.wantSeconds+c.idleCores > 0
+	asked := slices.ContainsFunc(c.devices, func(d *device) bool { return d.seconds+d.idle > 0 })
+	if c.trickles {
+		x.message(inLog, noTrickles)
+		x.flag("message_ack") // or the client would send them for ever
+	}
 	switch {
+	case c.untrusted != "" && len(answer.Attempts) == 0 && (asked || c.unfit != ""):
+		x.message(asANotice, askForTrust(c.untrusted, s.URL+pathAccount))
 	case c.unfit != "":
 		x.message(asANotice, c.unfit)
 	case !asked || len(answer.Attempts) > 0:

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -29,18 +31,36 @@ type request struct {
 	codeSignKey   string
 	crossProject  state.BoincHash // zero if missing or malformed
 
-	wantSeconds float64 // of work, for all cores together
-	idleCores   float64
-	busySeconds float64 // until a core is idle
+	cpu      *device
+	devices  []*device // the GPUs, and then the CPU
+	trickles bool
 
 	machine
 	finished []finished
 	held     []string // names of jobs
 }
 
+// device is a machine's CPU, or all its GPUs of one vendor.
+type device struct {
+	gpu        string   // the vendor; "" for the CPU
+	interfaces []string // opencl, cuda or cal
+	count      float64  // of cores or GPUs
+	seconds    float64  // of work that is wanted, for all of them together
+	idle       float64  // how many have nothing to do
+	busy       float64  // seconds until one is idle
+
+	choices  []choice
+	reported int     // results that it has just finished
+	ran      float64 // seconds that these took
+	wanted   int     // attempts
+}
+
+// gpuVendors has the vendors for which a request has an element of their own.
+var gpuVendors = map[string]string{"coproc_cuda": "NVIDIA", "coproc_ati": "ATI", "coproc_intel_gpu": "intel_gpu", "coproc_apple_gpu": "apple_gpu"}
+
 // machine is what a client says of its computer, and how much of it BOINC may use.
 type machine struct {
-	name, cpid                []byte
+	name, cpid, features      []byte
 	cores, coresPercent       float64
 	memory, memoryPercent     float64 // bytes; while its owner uses it
 	diskFree, diskForAProject float64 // bytes; 0: not said
@@ -50,6 +70,8 @@ type machine struct {
 type finished struct {
 	name    string
 	exit    int64
+	state   uint64
+	files   int // that it has uploaded
 	seconds float64
 	stderr  []byte
 }
@@ -62,8 +84,10 @@ func parseRequest(b []byte) (*request, error) {
 	if string(root.name) != "scheduler_request" {
 		return nil, errors.New("expected a scheduler_request")
 	}
-	q := &request{platforms: make([]formats.Platform, 1, 2)}
-	return q, root.children(q.read)
+	q := &request{platforms: make([]formats.Platform, 1, 2), cpu: &device{}}
+	err = root.children(q.read)
+	q.devices = append(q.devices, q.cpu)
+	return q, err
 }
 
 func (q *request) read(e element) (err error) {
@@ -94,12 +118,19 @@ func (q *request) read(e element) (err error) {
 		q.codeSignKey = e.trimmed()
 	case "cross_project_id":
 		q.crossProject, _ = parseHash(e.trimmed())
-	case "cpu_req_secs":
-		q.wantSeconds, err = e.amount()
-	case "cpu_req_instances":
-		q.idleCores, err = e.amount()
-	case "estimated_delay":
-		q.busySeconds, err = e.amount()
+	case "cpu_req_secs", "cpu_req_instances", "estimated_delay":
+		err = q.cpu.read(e)
+	case "coprocs":
+		err = e.children(func(e element) error {
+			d := &device{gpu: gpuVendors[string(e.name)]}
+			err := e.children(d.read)
+			if d.gpu != "" && len(q.devices) < protocol.MaxGPUs {
+				q.devices = append(q.devices, d)
+			}
+			return err
+		})
+	case "msg_from_host":
+		q.trickles = true
 	case "host_info", "disk_usage":
 		err = e.children(q.machine.read)
 	case "working_global_preferences":
@@ -130,12 +161,34 @@ func nameIn(e element, found func(name string)) error {
 	})
 }
 
+func (d *device) read(e element) (err error) {
+	switch name := string(e.name); name {
+	case "type":
+		d.gpu = e.trimmed()
+	case "count":
+		d.count, err = e.amount()
+	case "req_secs", "cpu_req_secs":
+		d.seconds, err = e.amount()
+	case "req_instances", "cpu_req_instances":
+		d.idle, err = e.amount()
+	case "estimated_delay":
+		d.busy, err = e.amount()
+	case "have_opencl", "have_cuda", "have_cal", "coproc_opencl":
+		if _, api, _ := strings.Cut(name, "_"); e.trimmed() != "0" && !slices.Contains(d.interfaces, api) {
+			d.interfaces = append(d.interfaces, api)
+		}
+	}
+	return err
+}
+
 func (m *machine) read(e element) (err error) {
 	switch string(e.name) {
 	case "domain_name":
 		m.name = e.body
 	case "host_cpid":
 		m.cpid = e.body
+	case "p_features":
+		m.features = e.body
 	case "p_ncpus":
 		m.cores, err = e.amount()
 	case "max_ncpus_pct":
@@ -158,6 +211,10 @@ func (f *finished) read(e element) (err error) {
 		f.name = e.trimmed()
 	case "final_elapsed_time":
 		f.seconds, err = e.amount()
+	case "state":
+		f.state, err = e.integer()
+	case "file_info":
+		f.files++
 	case "stderr_out":
 		f.stderr = e.body
 	case "exit_status":

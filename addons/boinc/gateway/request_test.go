@@ -27,7 +27,7 @@ func TestARecordedRequestIsRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := protocol.HostFacts{Client: "BOINC 7.20.5", OS: "linux", Arch: "amd64", Cores: 1, Memory: 25276514304/2 - applicationMemory}
-	if got := q.facts(q.platforms[0]); got != want || q.host != 1 || q.seqno != 1 || q.wantSeconds != 180 || q.idleCores != 1 {
+	if got := q.facts(q.platforms[0]); got != want || q.host != 1 || q.seqno != 1 || q.cpu.seconds != 180 || q.cpu.idle != 1 {
 		t.Errorf("got %+v of %+v", got, q)
 	}
 	if len(q.finished) != 1 || q.finished[0].name != "first_1_0" || !strings.Contains(string(q.finished[0].stderr), "hello") || !slices.Equal(q.held, []string{"first_2_0"}) {
@@ -59,7 +59,8 @@ func FuzzRequest(f *testing.F) {
 			return
 		}
 		c := &contact{request: q, facts: q.facts(q.platforms[0])}
-		if n := c.want(); c.facts.Check() != nil || c.facts.Cores == 0 || c.facts.Memory == 0 || n < 0 || n > protocol.MaxWanted {
+		q.cpu.count = float64(c.facts.Cores)
+		if n := q.devices[0].want(); c.facts.Check() != nil || c.facts.Cores == 0 || c.facts.Memory == 0 || n < 0 || n > protocol.MaxWanted {
 			t.Errorf("it wants %d attempts, with %+v", n, c.facts)
 		}
 		for _, f := range q.finished {

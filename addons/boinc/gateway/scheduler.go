@@ -29,8 +29,7 @@ type contact struct {
 	application *formats.Version     // for its platform; nil: there is none
 	unfit       string               // why it can have no work, for its owner
 	acked       []string             // names of the finished jobs that the exchange settles
-	reported    int                  // results among them
-	ran         float64              // seconds that these took
+	untrusted   string               // an allowed project whose own programs the account has not agreed to
 	wanted      int                  // attempts
 }
 
@@ -88,11 +87,12 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 	}
 	var known, off bool
 	var minClient string
+	var trusted []string
 	var crossProject state.BoincHash
 	s.Node.View(func(st *state.State) {
 		var b *state.BoincAccount
 		if b, known = st.Boinc.ByKey(c.accountKey); known {
-			c.account, c.allow, crossProject = b.Account, st.Boinc.Allowed(b), b.CrossProject
+			c.account, c.allow, trusted, crossProject = b.Account, st.Boinc.Names(b.Allow), st.Boinc.Names(b.Trusted), b.CrossProject
 		}
 		off, minClient = st.Cluster().Policy.BoincOff, st.Cluster().MinClient
 	})
@@ -102,7 +102,7 @@ func (s *Server) admit(ctx context.Context, c *contact) error {
 	case !known:
 		return s.unknownKey(ctx, errAccountKey)
 	}
-	s.fit(c, minClient)
+	s.fit(c, minClient, trusted)
 	return s.followCrossProject(ctx, c, crossProject)
 }
 
@@ -140,12 +140,13 @@ const (
 	largeDisk = 4 << 30 // with a large module
 )
 
-func (c *contact) lacksDisk(bytes float64) bool {
-	return c.diskFree > 0 && c.diskFree < bytes || c.diskForAProject > 0 && c.diskForAProject < bytes
+// disk returns how many bytes the project may use. A client that does not say has enough.
+func (c *contact) disk() float64 {
+	return min(cmp.Or(c.diskFree, mostMemory), cmp.Or(c.diskForAProject, mostMemory), mostMemory)
 }
 
 func (c *contact) tooSmallForLarge() bool {
-	return c.facts.Memory+applicationMemory < wasm.LargeMemory || c.lacksDisk(largeDisk)
+	return c.facts.Memory+applicationMemory < wasm.LargeMemory || c.disk() < largeDisk
 }
 
 // whyPassedBy corrects the scheduler's reason, which takes a small machine for an outdated one.
@@ -156,25 +157,45 @@ func (c *contact) whyPassedBy(r task.Reason) task.Reason {
 	return r
 }
 
-// fit chooses the application for a machine, or says why it can have no work. It may still report.
-func (s *Server) fit(c *contact, minClient string) {
+// fit chooses the programs for a machine, or says why it can have no work. It may still report.
+func (s *Server) fit(c *contact, minClient string, trusted []string) {
 	c.signed = s.application()
-	platform, app := c.platforms[0], c.signed
-	if app != nil {
-		c.application = app.For(c.platforms...)
+	platform := c.platforms[0]
+	if c.signed != nil {
+		c.application = c.signed.For(c.platforms...)
 	}
-	if c.application == nil {
-		c.facts, c.unfit = c.request.facts(platform), noApplication(platform)
-		return
+	if c.application != nil {
+		platform = c.application.Platform
 	}
-	c.facts = c.request.facts(c.application.Platform)
-	if _, _, known := app.KeyFor(c.codeSignKey); !known {
+	c.facts = c.request.facts(platform)
+	c.cpu.count = float64(c.facts.Cores)
+	if published := s.publishedApplication(); published == c.signed && published != nil {
+		c.chooseVersions(published, trusted)
+	}
+	var unusable string // why Sheaf's own program cannot be used
+	switch {
+	case c.application == nil:
+		unusable = noApplication(platform)
+	case protocol.Outdated(c.application.Sheaf, minClient):
+		unusable = oldApplication
+	case c.disk() < leastDisk:
+		unusable = littleDisk
+	}
+	switch {
+	case c.platforms[0] == formats.Anonymous:
+		c.unfit = anonymousPlatform
+	case unusable != "" && !c.runsApps():
+		c.unfit = unusable
+	case !c.knowsKey():
 		c.unfit = otherCodeKey
-	} else if protocol.Outdated(c.application.Sheaf, minClient) {
-		c.unfit = oldApplication
-	} else if c.lacksDisk(leastDisk) {
-		c.unfit = littleDisk
+	case unusable != "":
+		c.application, c.allow = nil, nil
 	}
+}
+
+func (c *contact) knowsKey() bool {
+	_, _, known := c.signed.KeyFor(c.codeSignKey)
+	return known
 }
 
 // followCrossProject takes over the id on which a person's clients have agreed across their projects.
@@ -194,7 +215,7 @@ func (s *Server) followCrossProject(ctx context.Context, c *contact, has state.B
 	return err
 }
 
-// translate makes the exchange that a request stands for. It never allows native programs.
+// translate makes the exchange that a request stands for. It never allows native programs in general.
 func (s *Server) translate(c *contact) *protocol.Exchange {
 	x := &protocol.Exchange{Allow: c.allow, Facts: c.facts}
 	if c.application != nil {
@@ -216,8 +237,7 @@ func (s *Server) translate(c *contact) *protocol.Exchange {
 		x.Held = append(x.Held, AttemptsOf(name)...)
 	}
 	x.Held = x.Held[:min(len(x.Held), protocol.MaxHeld)]
-	c.wanted = c.want()
-	x.Want = uint16(c.wanted)
+	c.askForWork(x)
 	return x
 }
 
@@ -226,35 +246,21 @@ func (s *Server) translate(c *contact) *protocol.Exchange {
 func (s *Server) reportsOf(c *contact, f *finished, ids []task.AttemptID) (reports []protocol.Report) {
 	brought := f.results()
 	if f.exit == 0 {
-		c.reported, c.ran = c.reported+len(ids), c.ran+f.seconds
+		c.count(f, len(ids))
 	}
+	_, version, _ := parseName(f.name)
 	s.Node.View(func(st *state.State) {
 		for _, id := range ids {
-			if at := slices.IndexFunc(brought, func(r protocol.Report) bool { return r.Attempt == id }); at >= 0 {
+			switch at := slices.IndexFunc(brought, func(r protocol.Report) bool { return r.Attempt == id }); {
+			case at >= 0 && version == 0:
 				reports = append(reports, brought[at])
-			} else if mayReport(st, c.host.id, id) {
+			case !mayReport(st, c.host.id, id):
+			case version != 0:
+				reports = append(reports, f.appReport(st, id))
+			default:
 				reports = append(reports, f.failure(id))
 			}
 		}
 	})
 	return reports
-}
-
-// horizon is for how many seconds a machine gets work ahead. BOINC's clients ask for half a day, and would keep a job
-// waiting that others could finish in minutes.
-const horizon = 300
-
-// want is how many attempts a machine is to get: one for each idle core, and as many as fill its next minutes if they
-// are as long as those that it reports.
-func (c *contact) want() int {
-	if c.unfit != "" || c.wantSeconds+c.idleCores == 0 {
-		return 0
-	}
-	cores := float64(c.facts.Cores)
-	seconds := min(c.wantSeconds, max(0, horizon-c.busySeconds)*cores)
-	ahead := min(seconds, 1)
-	if c.reported > 0 {
-		ahead = seconds / max(c.ran/float64(c.reported), 0.01)
-	}
-	return ceiling(max(min(c.idleCores, cores), ahead), protocol.MaxWanted)
 }

@@ -51,11 +51,15 @@ func must[T any](v T, err error) T {
 var projectKeys = sync.OnceValue(func() formats.Keys { return formats.Keys{must(formats.NewKey()), must(formats.NewKey())} })
 
 func withProject(t *testing.T, nodes int, story func(p project), changes ...func(*coordinator.Parts)) {
+	withProjectOf(t, coordinatortest.NewOf, nodes, story, changes...)
+}
+
+func withProjectOf(t *testing.T, start func(testing.TB, int, func(*coordinator.Parts)) *coordinatortest.Cluster, nodes int, story func(p project), changes ...func(*coordinator.Parts)) {
 	keys := slices.Clone(projectKeys())
 	signed := must(formats.Sign(t.Context(), t.TempDir(), keys, []formats.Program{{Platform: linux, Meter: wasm.NewestMeter, Bytes: []byte("sheaf")}}))
 	module := must(fs.ReadFile(examples.Files(), "primes/count.wasm"))
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.NewOf(t, nodes, func(p *coordinator.Parts) {
+		c := start(t, nodes, func(p *coordinator.Parts) {
 			p.Addons = fullnode.Addons{BOINC: &gateway.Config{Application: signed}}
 			for _, change := range changes {
 				change(p)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/task"
@@ -26,17 +27,14 @@ type export struct {
 	files map[string][]byte
 }
 
-// operationsPerCobblestone is BOINC's definition: a day at 10⁹ operations a second earns 200.
-const operationsPerCobblestone = 86_400 * 1e9 / 200
-
 // cobblestones is credit in BOINC's unit. One unit of counted work stands for one operation.
 func cobblestones(credit int64) float64 {
-	return float64(credit) * validation.WorkPerCredit / operationsPerCobblestone
+	return float64(credit) * validation.WorkPerCredit / formats.Cobblestone
 }
 
 // CreditOf converts cobblestones to Sheaf's unit. The result may exceed what an int64 holds.
 func CreditOf(cobblestones float64) float64 {
-	return math.Round(cobblestones * operationsPerCobblestone / validation.WorkPerCredit)
+	return math.Round(cobblestones * formats.Cobblestone / validation.WorkPerCredit)
 }
 
 func unixTime(t task.Millis) int64 { return int64(t / 1000) }

@@ -58,6 +58,10 @@ type delivery struct {
 	Job     string            `msgpack:"j"`
 	Ticket  string            `msgpack:"t"`
 	Reports []protocol.Report `msgpack:"r"`
+
+	// These replace Reports for a file of a project's own program.
+	Output *state.AddOutput `msgpack:"o,omitempty"`
+	Proof  []byte           `msgpack:"p,omitempty"`
 }
 
 // parseUpload reads a request up to the file's bytes, and says how many it took.
@@ -120,7 +124,7 @@ func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request) {
 		answerSize(w, max(0, begun-1))         // a client that hears the whole size takes its file for delivered
 		return
 	case err == nil:
-		d.Reports, err = s.receive(r, &u, from, body, r.ContentLength-int64(length))
+		err = s.receive(r, &u, from, body, r.ContentLength-int64(length), d)
 	}
 	_, _ = io.Copy(io.Discard, body) // a client that is cut off while it sends hears no answer, and tries again for months
 	if err != nil && !errors.Is(err, errUnknownJob) {
@@ -130,26 +134,28 @@ func (s *Server) serveUpload(w http.ResponseWriter, r *http.Request) {
 	s.deliver(w, r, d) // of a job that is not known here, the leader says whether it is wanted
 }
 
-// receive takes a result file of which so many bytes are sent.
-func (s *Server) receive(r *http.Request, u *upload, from sender, body io.Reader, sent int64) ([]protocol.Report, error) {
+// receive takes a file of which so many bytes are sent, and completes the delivery.
+func (s *Server) receive(r *http.Request, u *upload, from sender, body io.Reader, sent int64, d *delivery) error {
 	switch most := from.each * int64(len(from.attempts)); {
 	case u.size > float64(most):
-		return nil, protocol.Refuse(protocol.CodeTooLarge, "the file is %.0f bytes, but the output limit for its tasks is %d bytes", u.size, most)
+		return protocol.Refuse(protocol.CodeTooLarge, "the file is %.0f bytes, but the output limit for its tasks is %d bytes", u.size, most)
 	case sent < 0 || u.size-u.offset != float64(sent):
-		return nil, protocol.Refuse(protocol.CodeMalformed, "the declared file size is %.0f bytes, but %d were sent starting at offset %.0f; restart the upload from the beginning", u.size, sent, u.offset)
+		return protocol.Refuse(protocol.CodeMalformed, "the declared file size is %.0f bytes, but %d were sent starting at offset %.0f; restart the upload from the beginning", u.size, sent, u.offset)
 	}
 	if err := s.Uploads.Outputs.CheckRoom(int64(u.size)); err != nil {
-		return nil, err
+		return err
+	}
+	use := func(whole io.Reader) (err error) {
+		if from.output != "" {
+			return s.storeOutput(r, u, from, whole, d)
+		}
+		d.Reports, err = s.unpack(r, u, from, whole)
+		return err
 	}
 	if u.size < resumable && u.offset == 0 {
-		return s.unpack(r, u, from, body)
+		return use(body)
 	}
-	var reports []protocol.Report
-	err := s.Uploads.Continue(r, from.file, int64(u.offset), int64(u.size), body, func(whole io.Reader) (err error) {
-		reports, err = s.unpack(r, u, from, whole)
-		return err
-	})
-	return reports, err
+	return s.Uploads.Continue(r, from.file, int64(u.offset), int64(u.size), body, use)
 }
 
 // unpack stores the attached outputs of a whole result file, and returns its reports.
@@ -162,11 +168,12 @@ func (s *Server) unpack(r *http.Request, u *upload, from sender, whole io.Reader
 			return fmt.Errorf("%w: attempt %d does not belong to this job", formats.ErrMalformed, id)
 		}
 		inMemory.N += min(f.Size, maxUpload) // these bytes only pass through
-		return s.Uploads.PutOutput(r, from.host.key, id, f, content)
+		_, err := s.Uploads.PutOutput(r, from.host.key, id, f, content)
+		return err
 	})
 	switch _, broken := io.Copy(io.Discard, file); {
 	case broken != nil || hex.EncodeToString(sum.Sum(nil)) != u.md5:
-		return nil, protocol.Refuse(protocol.CodeMalformed, "the uploaded file does not match its checksum; send it again")
+		return nil, errChecksum
 	case inMemory.N == 0:
 		return nil, protocol.Refuse(protocol.CodeTooLarge, "the reports in the file exceed %d bytes", maxReports)
 	case errors.Is(err, formats.ErrMalformed):
@@ -176,6 +183,9 @@ func (s *Server) unpack(r *http.Request, u *upload, from sender, whole io.Reader
 }
 
 var (
+	errChecksum   = protocol.Refuse(protocol.CodeMalformed, "the uploaded file does not match its checksum; send it again")
+	errBehind     = protocol.Refuse(protocol.CodeNoLeader, "this coordinator does not know the task yet")
+	errNotGiven   = protocol.Refuse(protocol.CodeNotAllowed, "this computer was not given that task")
 	errUnknownJob = errors.New("this node knows none of the job's attempts")
 	errUnwanted   = errors.New("the cluster no longer has any of the job's attempts")
 )
@@ -186,19 +196,25 @@ type sender struct {
 	attempts []task.AttemptID // that the job's name has
 	each     int64            // bytes of the result file, for each of them
 	file     partial.Owner    // where its beginning waits; an attempt has one such place, whatever name is sent
+
+	// These are set for a file of a project's own program, where each file has its own place.
+	output  string // its name in the result
+	version uint32 // see state.AddOutput
 }
 
 // senderOf finds who was given a job, and holds the ticket against that.
 func (s *Server) senderOf(d *delivery) (sender, error) {
 	from := sender{attempts: AttemptsOf(d.Job)}
 	var account task.Key
-	var limits task.Limits // the same for all of a job's tasks
+	var spec *task.JobSpec // the same for all of a job's tasks
+	var level uint8
+	var project string
 	s.Node.View(func(st *state.State) {
 		for _, id := range from.attempts {
 			if a, ok := st.Attempt(id); ok {
 				stage, owner := st.Stage(a.Stage), st.Host(a.Host)
-				_, spec := st.Job(stage.Job)
-				from.host, account, limits = host{a.Host, owner.Key}, st.Account(owner.Account).Key, spec.LimitsOf(stage.Level)
+				j, of := st.Job(stage.Job)
+				from.host, account, spec, level, project = host{a.Host, owner.Key}, st.Account(owner.Account).Key, of, stage.Level, st.Project(j.Project).Name
 				from.file = partial.Owner{Area: "boinc", Key: owner.Key, Digest: task.Sum(fmt.Append(nil, uint64(id))), Size: maxUpload}
 				return
 			}
@@ -207,11 +223,20 @@ func (s *Server) senderOf(d *delivery) (sender, error) {
 	switch {
 	case len(from.attempts) > 0 && from.host.id == 0:
 		return sender{}, errUnknownJob
-	case from.host.id == 0 || !isTicket(d.Ticket, account, from.host.key):
-		return sender{}, protocol.Refuse(protocol.CodeNotAllowed, "this computer was not given that task")
+	case from.host.id == 0 || !s.isTicket(d.Ticket, account, from.host.key):
+		return sender{}, errNotGiven
+	case spec.BOINCOf(level) == nil:
+		one := formats.Job{Attempts: []protocol.Attempt{{Task: task.Task{Limits: spec.LimitsOf(level)}}}}
+		from.each = one.ResultBound()
+		return from, nil
 	}
-	one := formats.Job{Attempts: []protocol.Attempt{{Task: task.Task{Limits: limits}}}}
-	from.each = one.ResultBound()
+	_, version, k := parseName(d.Job)
+	files := spec.Setup.Space().ResultFiles()
+	if len(from.attempts) != 1 || k >= len(files) {
+		return sender{}, errNotGiven
+	}
+	from.each, from.output, from.file.Digest = int64(spec.Limits.Output), task.OutputDir+files[k], task.Sum(append(from.file.Digest[:], byte(k)))
+	from.version = exactVersion(s.publishedApplication().FindApp(project, spec.BOINC.Name), version)
 	return from, nil
 }
 
@@ -240,8 +265,10 @@ func (s *Server) report(r *http.Request, body []byte) error {
 	switch {
 	case errors.Is(err, errUnknownJob): // a node that leads no more may have missed the job (R1)
 		return cmp.Or(s.Node.Verify(r.Context()), errUnwanted)
+	case from.output != "":
+		return s.recordOutput(r, from, &d)
 	case len(d.Reports) == 0:
-		return protocol.Refuse(protocol.CodeNoLeader, "this coordinator does not know the task yet")
+		return errBehind
 	case err != nil:
 		return err
 	}

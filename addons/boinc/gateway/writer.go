@@ -19,6 +19,12 @@ func (x *writer) start(tag string) { x.raw("<" + tag + ">") }
 func (x *writer) close(tag string) { x.raw("</" + tag + ">\n") }
 func (x *writer) flag(tag string)  { x.raw("<" + tag + "/>\n") }
 
+func (x *writer) flagIf(set bool, tag string) {
+	if set {
+		x.flag(tag)
+	}
+}
+
 func (x *writer) hash(tag string, h state.BoincHash) { x.text(tag, hex.EncodeToString(h[:])) }
 
 func (x *writer) text(tag, value string) {

@@ -26,8 +26,8 @@ type BoincForm struct {
 	MinPassword int    // characters
 
 	// For a new account:
-	Terms        []string       // paragraphs
-	LastProject  task.ProjectID // that they name
+	Terms        []string // paragraphs
+	TermsID      string   // identifies them
 	ByInvitation bool
 }
 
@@ -69,6 +69,8 @@ type BoincProject struct {
 	Name, Title, Description string
 	Allowed                  bool
 	New                      bool // its owner has not been asked yet
+	Unsandboxed              bool // see protocol.ProjectView
+	Trusted                  bool // the account has agreed to that
 }
 
 // Cobblestones writes credit with two decimals, as BOINC Manager does.

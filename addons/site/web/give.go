@@ -16,13 +16,14 @@ import (
 // Give tells a visitor how to install sheaf and to volunteer.
 type Give struct {
 	Top
-	Tab       Tab
-	Projects  []Project
-	Offer     download.Catalog
-	Pin       task.Digest // of the key in this node's certificate; zero if it needs none
-	UserAgent string      // of the visitor's browser
-	BOINC     bool        // its clients can attach
-	MovedURL  string      // the address that they use, if a BOINC project has moved here
+	Tab         Tab
+	Projects    []Project
+	Offer       download.Catalog
+	Pin         task.Digest // of the key in this node's certificate; zero if it needs none
+	UserAgent   string      // of the visitor's browser
+	BOINC       bool        // its clients can attach
+	Unsandboxed []string    // the projects whose own programs they may run
+	MovedURL    string      // the address that they use, if a BOINC project has moved here
 }
 
 // Tab is the offer to compute in the visitor's tab.

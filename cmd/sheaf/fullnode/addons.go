@@ -67,7 +67,7 @@ func (a Addons) Attach(core addon.Core) addon.Hooks {
 		Gateway: boinc,
 		Monitor: monitor,
 		Wrap:    gateway.AcceptDoubleSlashes,
-		Checks:  requests.Checks{Commands: commands, Image: decodeImage, BOINC: boinc.CheckApplication},
+		Checks:  requests.Checks{Commands: commands, Image: decodeImage, BOINC: boinc.CheckApplication, BOINCJob: boinc.CheckJob},
 		Run:     []pace.Loop{website.Run},
 	}
 	if len(a.Power) > 0 {
