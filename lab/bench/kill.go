@@ -43,6 +43,7 @@ type Command struct {
 	BOINC       benchBOINCCommand       `cmd:"" name:"boinc" help:"Measure how many BOINC client requests a cluster answers per second."`
 	BOINCClient benchBOINCClientCommand `cmd:"" name:"boinc-client" help:"Attach BOINC's own client to a cluster, interrupt both, and count what is lost."`
 	BOINCCPU    benchBOINCCPUCommand    `cmd:"" name:"boinc-cpu" help:"Compare a task's CPU time under BOINC and under Sheaf."`
+	BOINCLoad   benchBOINCLoadCommand   `cmd:"" name:"boinc-load" help:"Put the load of simulated BOINC clients on any BOINC scheduler."`
 }
 
 type benchKillCommand struct {
