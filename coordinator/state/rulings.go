@@ -209,7 +209,13 @@ func (s *Trust) defers(stage task.StageID, i uint64) bool {
 	t, r := s.work.taskAt(stage, i), s.work.ruling(stage, i)
 	for slot, a := range s.work.attempts.of(t) {
 		if a.State == AttemptReported && s.confirms(slot, r) {
-			s.work.accept(stage, i, slot, s.settleAll)
+			if !s.unsorted(stage, i) {
+				s.work.accept(stage, i, slot, s.settleAll)
+				return true
+			}
+			// The other results may yet turn out to be equal to it.
+			s.work.accept(stage, i, slot, func(*Task) { s.work.settle(slot, s.vote(slot)) })
+			s.work.setRipe(stage, i, true)
 			return true
 		}
 	}
