@@ -42,6 +42,13 @@ func (j noScripts) BuildEnvironment(context.Context, func(context.Context) error
 	return nil, nil
 }
 
+func (j noScripts) FetchModels(context.Context) (software.Models, error) {
+	if len(j.Models) > 0 {
+		return software.Models{}, j.Fail("models", needsAddon, "models")
+	}
+	return software.Models{}, nil
+}
+
 func (j noScripts) Bundle(_ context.Context, p software.Program, _ []byte) (software.Bundle, error) {
 	return software.Bundle{}, j.Fail(p.Key, needsAddon, "scripts")
 }

@@ -30,11 +30,7 @@ type CellReader struct {
 // Read returns more rows for a job as a table in which the values of the input columns are task.Cells, and the blobs of
 // those files.
 func (r CellReader) Read(ctx context.Context, written *params.Table, job *task.JobSpec) (params.Table, []Blob, error) {
-	shared := int64(0)
-	for _, in := range slices.Concat(job.Inputs, job.Results) {
-		shared += in.Size
-	}
-	return r.read(ctx, written, job.Split.InputColumns(), rowRoom(shared, job.Setup, job.Prove != nil))
+	return r.read(ctx, written, job.Split.InputColumns(), rowRoom(job.InputBytes(), job.Setup, job.Prove != nil))
 }
 
 // rowRoom returns how many bytes the files of one row may have, beside the inputs that all tasks share. Only a workspace
@@ -145,7 +141,7 @@ func (pl *planner) readCells(ctx context.Context) error {
 		return nil
 	}
 	t := pl.Split.Table
-	shared, err := pl.inputSize("inputs", pl.Inputs, "", pl.Proof == nil) // assemble checks again, once it knows the program
+	shared, err := pl.inputSize("inputs", pl.Inputs, "", pl.Proof == nil && !pl.needsArchive()) // assemble checks again, once it knows the program
 	if err != nil {
 		return err
 	}

@@ -329,7 +329,7 @@ func (f *ChainFolder) copyResult(ctx context.Context) error {
 		if err := f.writing.mkdirs(name); err != nil {
 			return err
 		}
-		err := f.writing.replace(name, false, func(w io.Writer) error { return last.copyOutput(ctx, w, &file) })
+		err := f.writing.replace(name, false, func(w io.Writer) error { return taskFile{file, last}.copy(ctx, w) })
 		if err != nil {
 			return err
 		}

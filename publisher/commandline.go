@@ -26,6 +26,9 @@ type CommandLine struct {
 	Inputs  []string
 	Stdin   string
 
+	Split     string // a file or a directory to divide among tasks, in place of parameters
+	ChunkSize uint64 // its lines or files in each task; 0 lets Sheaf choose
+
 	InputColumns []string // COLUMN or COLUMN=PATH: the columns of Table that name input files
 
 	Packages []string // for Python
@@ -73,6 +76,9 @@ func (c CommandLine) JobFileContext(ctx context.Context, dir string) (*JobFile, 
 	}
 	if len(grid) > 0 && c.Table != "" {
 		return nil, errors.New("parameters come from a table or from the command line, not from both; add a column to the table")
+	}
+	if c.Split != "" && (len(grid) > 0 || c.Table != "") {
+		return nil, errors.New("tasks come from --split or from parameters, not from both; run one job for each value")
 	}
 	text, err := json.Marshal(c.keys()) // which is YAML
 	if err != nil {
@@ -140,6 +146,12 @@ func (c CommandLine) keys() any {
 	}
 	if c.Table != "" {
 		keys["split"] = object{"table": c.Table}
+	}
+	if c.Split != "" {
+		keys["split"] = c.Split
+	}
+	if c.ChunkSize > 0 {
+		keys["chunksize"] = c.ChunkSize
 	}
 	inputs := []object{}
 	for _, file := range c.Inputs {

@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -19,6 +20,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/publisher/join"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -31,6 +33,7 @@ type Gathered struct {
 	Omitted   uint64   `json:"omitted_tasks"`    // tasks that failed or have no result to gather
 	Conflicts []string `json:"conflicts"`        // one for each path that was not written, with the reason
 	Shared    []string `json:"shared,omitempty"` // non-empty files that several tasks wrote with the same contents
+	Joined    []string `json:"joined,omitempty"` // files that consist of the parts that tasks wrote
 	Reduced   bool     `json:"from_reduction,omitempty"`
 
 	// Provisional counts the gathered tasks whose results are not final, because their job was cancelled.
@@ -140,7 +143,7 @@ func (c conflict) Error() string { return string(c) }
 
 // Write copies the files into dir, at the paths that the tasks gave them. It never replaces a file,
 // follows a symbolic link below dir, or writes a hidden or executable file. If tasks wrote different contents to one
-// path, that path is left out.
+// path, that path is left out, unless the job has a task.JobSpec.Part and the file's format can be joined.
 func (g *Gathering) Write(ctx context.Context, dir string) (Gathered, error) {
 	out := Gathered{Dir: dir, Omitted: g.omitted, Provisional: g.provisional, Reduced: g.reduced, Conflicts: []string{}}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -156,7 +159,10 @@ func (g *Gathering) Write(ctx context.Context, dir string) (Gathered, error) {
 		if g.Place != nil {
 			name = g.Place(name)
 		}
-		written, err := f.job.gatherFile(ctx, root, name, f)
+		if f.parts != nil && g.omitted > 0 {
+			f.conflict = conflict("it would have gaps, because some tasks have failed or not finished; gather again once all have succeeded")
+		}
+		written, err := f.gather(ctx, root, name)
 		switch reason, isConflict := errors.AsType[conflict](err); {
 		case isConflict:
 			out.Conflicts = append(out.Conflicts, name+": "+string(reason))
@@ -169,6 +175,8 @@ func (g *Gathering) Write(ctx context.Context, dir string) (Gathered, error) {
 		}
 		if err == nil && f.shared {
 			out.Shared = append(out.Shared, name)
+		} else if err == nil && len(f.parts) > 1 {
+			out.Joined = append(out.Joined, name)
 		}
 	}
 	return out, nil
@@ -176,11 +184,11 @@ func (g *Gathering) Write(ctx context.Context, dir string) (Gathered, error) {
 
 // mergedFile is a file that at least one task wrote.
 type mergedFile struct {
-	task.OutputFile
-	job      *JobFolder
-	shared   bool   // see Gathered.Shared
-	first    uint64 // the first task that wrote it
-	conflict error  // set if another task wrote different contents
+	taskFile
+	parts    []taskFile // set if the file is joined from them
+	shared   bool       // see Gathered.Shared
+	first    uint64     // the first task that wrote it
+	conflict error      // set if another task wrote different contents
 }
 
 // add merges the outputs of the job's task i, which messages call by its index in the sweep.
@@ -195,29 +203,41 @@ func (g *Gathering) add(job *JobFolder, i, index uint64, outputs task.OutputList
 		name, isFile := strings.CutPrefix(f.Name, task.OutputDir)
 		switch known := g.files[name]; {
 		case !isFile:
+		case job.Spec.Part > 0 && join.Can(name):
+			g.files[name] = cmp.Or(known, &mergedFile{})
+			g.files[name].parts = append(g.files[name].parts, taskFile{f, job})
 		case known == nil:
-			g.files[name] = &mergedFile{OutputFile: f, job: job, first: index}
+			g.files[name] = &mergedFile{taskFile: taskFile{f, job}, first: index}
 		case known.Digest == f.Digest:
 			known.shared = f.Size > 0
+		case known.conflict == nil && job.Spec.Part > 0:
+			known.conflict = conflict(fmt.Sprintf("tasks %d and %d wrote different contents, and only .jsonl, .csv, .tsv, .txt and .npy files can be joined", known.first, index))
 		case known.conflict == nil:
 			known.conflict = conflict(fmt.Sprintf("tasks %d and %d wrote different contents; tasks cannot share or append to one file, so put the parameters in its name", known.first, index))
 		}
 	}
 }
 
-func (j *JobFolder) gatherFile(ctx context.Context, root *os.Root, name string, f *mergedFile) (written bool, err error) {
+func (f *mergedFile) gather(ctx context.Context, root *os.Root, name string) (written bool, err error) {
 	if err := cmp.Or(ctx.Err(), task.CheckPath(name), f.conflict); err != nil {
 		return false, err
 	}
 	if dir, file := path.Split(name); isHidden(file) || slices.ContainsFunc(strings.Split(dir, "/"), isProtectedDir) {
 		return false, conflict("hidden and reserved names are never gathered, because other programs may run or obey such files")
 	}
+	if f.parts != nil {
+		sum := hashing.New()
+		if err := f.copy(ctx, sum); err != nil {
+			return false, err
+		}
+		f.Size, f.Digest = sum.Size, sum.Digest()
+	}
 	if err := makeGatherDir(root, path.Dir(name)); err != nil {
 		return false, err
 	}
 	switch info, err := root.Lstat(name); {
 	case errors.Is(err, fs.ErrNotExist):
-		return true, j.copyNew(ctx, root, name, &f.OutputFile)
+		return true, f.copyNew(ctx, root, name)
 	case err != nil:
 		return false, err
 	case !info.Mode().IsRegular():
@@ -256,15 +276,15 @@ func isFetched(dir string) bool {
 	return fsutil.Exists(filepath.Join(dir, specName)) && fsutil.Exists(filepath.Join(dir, manifestName)) || IsChainFolder(dir)
 }
 
-// copyNew creates a file with the contents of an output. The file appears only once it is complete and checked.
-func (j *JobFolder) copyNew(ctx context.Context, root *os.Root, name string, f *task.OutputFile) error {
+// copyNew creates the file. It appears only once it is complete and checked.
+func (f *mergedFile) copyNew(ctx context.Context, root *os.Root, name string) error {
 	part := path.Join(path.Dir(name), ".sheaf-"+rand.Text())
 	to, err := root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = root.Remove(part) }()
-	err = cmp.Or(j.copyOutput(ctx, to, f), to.Close())
+	err = cmp.Or(f.copy(ctx, to), to.Close())
 	if err != nil {
 		return err
 	}
@@ -275,11 +295,36 @@ func (j *JobFolder) copyNew(ctx context.Context, root *os.Root, name string, f *
 	return err
 }
 
-func (j *JobFolder) copyOutput(ctx context.Context, to io.Writer, f *task.OutputFile) error {
+func (f *mergedFile) copy(ctx context.Context, to io.Writer) (unread error) {
+	if f.parts == nil {
+		return f.taskFile.copy(ctx, to)
+	}
+	err := join.Write(to, f.parts[0].Name, f.parts[0].job.Spec.Part, func(yield func([]byte) bool) {
+		var part bytes.Buffer
+		for i := 0; i < len(f.parts) && unread == nil; i++ {
+			part.Reset()
+			if unread = f.parts[i].copy(ctx, &part); unread == nil && part.Len() > 0 && !yield(part.Bytes()) {
+				return
+			}
+		}
+	})
+	if misfit, ok := errors.AsType[join.Misfit](err); ok {
+		err = conflict(misfit)
+	}
+	return cmp.Or(unread, err)
+}
+
+// taskFile is an output in the directory of a fetched job.
+type taskFile struct {
+	task.OutputFile
+	job *JobFolder
+}
+
+func (f taskFile) copy(ctx context.Context, to io.Writer) error {
 	if f.Size == 0 {
 		return nil
 	}
-	blob := j.Blob(task.Input{Path: f.Name, Blob: f.Digest, Size: f.Size})
+	blob := f.job.Blob(task.Input{Path: f.Name, Blob: f.Digest, Size: f.Size})
 	from, err := blob.Open(ctx)
 	if err != nil {
 		return err

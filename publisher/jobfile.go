@@ -74,6 +74,8 @@ type JobFile struct {
 	Runtime  string        // for its scripts; "": the one that Python finds
 	Python   cpython.Tools // what Plan prepares scripts with; the caller sets it
 
+	Models []string // pretrained models, as NAME[@REVISION][:FILE]
+
 	Requirements Requirements
 	Environments EnvironmentTools // for building an environment; the caller sets it
 	ChosenLimits task.Limits      // where not zero, the caller has set that limit, so an environment's default does not apply
@@ -89,6 +91,7 @@ type JobFile struct {
 	noDirs    bool               // mkdir is an empty list, so directories beside the script are ignored
 	try       TryTask
 	results   func() (Source, error) // see PlanOptions
+	whole     *whole                 // nil unless the split is only a path
 	columns   []task.Column          // the input columns, as listed under inputs
 }
 

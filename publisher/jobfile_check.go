@@ -72,6 +72,9 @@ func (f *JobFile) eachFile(visit func(key, name string)) {
 		visit(fmt.Sprintf("inputs[%d]", i), in.File)
 	}
 	visit("split.lines.file", f.Split.Lines.File)
+	for _, in := range cmp.Or(f.whole, &whole{}).files {
+		visit("split", in.File)
+	}
 }
 
 // missing reports the files that the job names but that do not exist. Plan checks the contents of the others.
@@ -184,6 +187,9 @@ func hasKey(mapping *yaml.Node, name string) bool {
 // splitPaths returns the paths under /in of the files that differ between tasks. Some may be empty.
 func (f *JobFile) splitPaths() []string {
 	paths := []string{f.Split.Lines.Path}
+	for _, in := range cmp.Or(f.whole, &whole{}).files {
+		paths = append(paths, in.Path)
+	}
 	for _, c := range f.columns {
 		paths = append(paths, c.Input)
 	}

@@ -36,11 +36,7 @@ func (r *yamlReader) inputFiles(key string, n *yaml.Node, f *JobFile, limit int)
 				r.Fail(n.Content[i], "%s: the directory %s cannot be used: %v", at, clip(in.File), err)
 				continue
 			}
-			for _, note := range notes {
-				if note != "" {
-					r.Doubt(n.Content[i], "%s", note)
-				}
-			}
+			r.doubtAll(n.Content[i], notes)
 			files = found
 			for _, file := range files {
 				known[file] = true
@@ -55,6 +51,14 @@ func (r *yamlReader) inputFiles(key string, n *yaml.Node, f *JobFile, limit int)
 		r.Fail(n, "%s: there are %d files, but the limit is %d; pack them into a zip file", key, len(all), limit)
 	}
 	return all
+}
+
+func (r *yamlReader) doubtAll(n *yaml.Node, notes [2]string) {
+	for _, note := range notes {
+		if note != "" {
+			r.Doubt(n, "%s", note)
+		}
+	}
 }
 
 // filesUnder lists the files of an input directory in lexical order, except for hidden files and known inputs. It follows

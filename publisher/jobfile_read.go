@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -66,7 +67,7 @@ const exampleJob = `  project: my-project
 func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "module", "image", "command", "args", "inputs", "stdin", "split", "chunksize", "check", "compare", "limits",
 		"seed", "reduce", "collect", "regions", "slack", "keep", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract", "image_version", "gather", "env", "mkdir", "requirements", "publish",
-		"results", "checkpoint", "progress", "boinc")
+		"results", "checkpoint", "progress", "boinc", "models")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
 		f.Name = nameOf(f.Path, f.Dir)
@@ -77,6 +78,7 @@ func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	f.Project = r.handle("project", k["project"])
 	f.Requirements = r.requirements(k["requirements"])
 	f.Requirements.Publish = r.Texts("publish", k["publish"], "[mylib]")
+	f.Models = r.Texts("models", k["models"], "[openai/whisper-tiny]")
 	r.program(k, f)
 	f.Args = r.Texts("args", k["args"], `["{index}", "--fast"]`)
 	f.Env = r.env(k["env"])
@@ -87,6 +89,7 @@ func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	r.inputColumns(k["inputs"], f)
 	f.Inputs = r.inputFiles("inputs", k["inputs"], f, task.MaxArchiveFiles)
 	f.ChunkSize = r.chunkSize(k["chunksize"], f)
+	f.Inputs = slices.DeleteFunc(f.Inputs, f.isSplit)
 	r.stdin(k["stdin"], f)
 	limits := r.limitKeys("limits", k["limits"], "cores", "scratch")
 	f.Limits, f.Workspace = r.limitValues("limits", k["limits"], limits, f.defaultLimits()), r.workspace(k, limits)

@@ -15,7 +15,7 @@ func (f *JobFile) job() *software.Job {
 		Main: software.Program{Key: "program", Name: f.Program, Module: f.Module, Command: f.Command, Args: f.Args, Inputs: softwareInputs(f.Inputs)},
 		Env:  f.Env, Mkdir: f.Mkdir, NoDirs: f.noDirs, Grid: f.Split.Grid, Values: f.values(), Tasks: f.taskWords, Calls: f.ChunkSize != 0,
 		SplitInputs: slices.DeleteFunc(f.splitPaths(), func(path string) bool { return path == "" }), InheritsInputs: f.InheritsInputs, OtherInputs: f.OtherInputs,
-		Image: f.Image, ImageVersion: f.ImageVersion, Packages: f.Packages, Runtime: f.Runtime, Python: f.Python,
+		Image: f.Image, ImageVersion: f.ImageVersion, Models: f.Models, Packages: f.Packages, Runtime: f.Runtime, Python: f.Python,
 		Requirements: software.Requirements(f.Requirements), Environments: software.EnvironmentTools(f.Environments),
 	}
 	if r := f.Reduce; r != nil {

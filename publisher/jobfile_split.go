@@ -33,6 +33,9 @@ func (r *yamlReader) split(n *yaml.Node, f *JobFile) SplitFile {
 			exampleSplit, "grid: {rate: [0.02, 0.05], seed: 1..100}", "table: params.csv", "lines: {file: data.txt, per_task: 100}")
 		return SplitFile{}
 	}
+	if n.Kind == yaml.ScalarNode && n.ShortTag() == "!!str" && !strings.Contains(n.Value, ": ") || n.Kind == yaml.MappingNode && hasKey(n, "file") {
+		return r.whole(n, f)
+	}
 	k := r.keys("split", n, exampleSplit, "range", "grid", "table", "lines")
 	if n.Kind != yaml.MappingNode {
 		return SplitFile{}

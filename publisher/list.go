@@ -32,6 +32,7 @@ type list struct {
 	perTask uint32 // lines of a task, without the header
 	header  []byte // as tasks get it
 	lines   uint32 // of the header
+	isTable bool   // so it is an error if quoted text is split across tasks
 
 	begin, end int64 // of the file: where the lines behind the header begin, and the last one ends
 	returns    bool  // lines end with carriage returns alone
@@ -308,7 +309,10 @@ func (l *list) blobs(ctx context.Context, count counter) (x *LineIndex, all []Bl
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	x = (*LineIndex)(made)
+	x, notes = (*LineIndex)(made), text.notes.texts(l.name)
+	if n := text.notes; l.isTable && n.to > 0 {
+		return nil, nil, nil, fmt.Errorf("%w: the cell in lines %d to %d would be split across tasks; remove the line breaks inside cells, or convert the table to JSON lines", ErrLines, n.from, n.to)
+	}
 	if text.at.file != l.end {
 		return nil, nil, nil, fmt.Errorf("%w: it was originally %d bytes", ErrFileChanged, l.local.size)
 	}
@@ -317,7 +321,7 @@ func (l *list) blobs(ctx context.Context, count counter) (x *LineIndex, all []Bl
 	}
 	whole := Blob{Digest: x.Blob, Size: x.Size, What: "lines of " + l.name, File: l.local.path, open: l.open}
 	all = append([]Blob{whole}, pages...)
-	return x, append(all, memoryBlob("index page list for "+l.name, "", x.List())), text.notes.texts(l.name), nil
+	return x, append(all, memoryBlob("index page list for "+l.name, "", x.List())), notes, nil
 }
 
 // linePage is one page of an index, by the part of the text that it describes.

@@ -24,17 +24,24 @@ const ChunkAuto = math.MaxUint64
 type Trial struct {
 	Work    uint64
 	Outputs task.OutputList
-	Lost    bool // the task ended before its last call did
+	Lost    bool // the task ended before its last call did; without calls, it failed
 }
 
 // TryTask runs the only task of a plan on this machine.
 type TryTask func(context.Context, *Plan) (Trial, error)
 
 func (r *yamlReader) chunkSize(n *yaml.Node, f *JobFile) uint64 {
-	if n != nil && yamlfile.Is(n, "auto") {
+	auto := n != nil && yamlfile.Is(n, "auto")
+	if auto && f.whole == nil {
 		return ChunkAuto
+	} else if auto {
+		return 0
 	}
 	size := r.unsigned("chunksize", n, 0, 1, math.MaxInt64, "100")
+	if f.whole != nil {
+		f.whole.perTask = size
+		return 0
+	}
 	if size > 1 && !f.canPack() {
 		r.Fail(n, "chunksize: only a grid or a table can be packed, in a job that has no rounds and waits for no other job")
 	}

@@ -29,6 +29,7 @@ type Plan struct {
 	Warnings []string // what its author should know of the job file and the others, for people
 
 	Environment *Environment // nil unless one was built
+	Models      []Package    // with the start of each one's commit as its version
 
 	publish       []string           // the private packages that may be uploaded
 	quoted        map[parameter]bool // see JobFile
@@ -70,6 +71,7 @@ type planner struct {
 	JobFile
 	memo        software.Memo
 	environment *software.Environment // set by chooseSoftware, if the job needs one
+	models      software.Models       // also set by chooseSoftware
 	cells       []Blob                // the files in its input columns
 }
 
@@ -99,6 +101,10 @@ func (pl *planner) plan(ctx context.Context, tell func(read, all int64)) (*Plan,
 // assemble reads the job's programs and inputs, once its software has been chosen.
 func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
 	p := &Plan{Project: pl.Project, Spec: pl.spec(), Keep: pl.Keep, Strict: pl.Check.Bound > 0, quoted: pl.quoted}
+	p.publish = slices.Clip(pl.Requirements.Publish)
+	for _, model := range pl.models.Pinned {
+		p.Models = append(p.Models, Package(model))
+	}
 	for _, d := range pl.doubts {
 		if pl.Path != commandLine && d.Line > 0 {
 			d.Text = fmt.Sprintf("%s:%d: %s", pl.Path, d.Line, d.Text)
@@ -126,7 +132,7 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 	}
 	defer lines.close()
 	native := task.PlatformOf(p.Spec.Meter).Native() && pl.Proof == nil // a proof program reads the inputs too
-	all, err := pl.inputSize("inputs", pl.Inputs, pl.Split.Lines.Path, native)
+	all, err := pl.inputSize("inputs", pl.Inputs, pl.Split.Lines.Path, native && !pl.needsArchive())
 	if err == nil && pl.Reduce != nil {
 		_, err = pl.inputSize("reduce.inputs", pl.Reduce.Inputs, "", false)
 	}
@@ -150,10 +156,13 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 			return nil, err
 		}
 	}
-	if lines != nil {
-		if err := pl.planLines(ctx, p, lines, count); err != nil {
-			return nil, err
-		}
+	if pl.whole != nil {
+		err = pl.planParts(ctx, p, lines, count)
+	} else if lines != nil {
+		err = pl.planLines(ctx, p, lines, count)
+	}
+	if err != nil {
+		return nil, err
 	}
 	if !pl.Checked {
 		p.Spec.Check = cheapest(&p.Spec)
@@ -309,11 +318,9 @@ func (pl *planner) inputRoom() int64 {
 }
 
 // inputSize returns the total size of some inputs. It makes sure that they exist, that they fit into a task, and that their
-// paths differ from each other and from taken on every system, as coordinators require. With onDisk, large files
-// need no memory, unless there are so many files that they travel as an archive.
+// paths differ from each other and from taken on every system, as coordinators require. With onDisk, they need not
+// fit into memory.
 func (pl *planner) inputSize(key string, files []InputFile, taken string, onDisk bool) (all int64, err error) {
-	listed, _ := pl.splitInputs(0)
-	onDisk = onDisk && len(listed) == len(files)
 	names := map[string]bool{task.FoldName(taken): true}
 	for i, in := range files {
 		at, name := fmt.Sprintf("%s[%d]", key, i), task.FoldName(in.Path)

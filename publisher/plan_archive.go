@@ -23,6 +23,9 @@ const archivePath = ".sheaf-archive"
 // maxArchiveInMemory is the size up to which an archive is kept in memory, so that local tasks need not reopen its files.
 const maxArchiveInMemory = 64 << 20
 
+// needsArchive reports whether the job has too many inputs to list. Volunteers hold an archive in memory.
+func (f *JobFile) needsArchive() bool { return len(f.Inputs) > task.MaxInputs }
+
 // splitInputs decides which inputs the specification lists, given that it has some others already. If they do not all
 // fit, all but the standard input are packed into an archive.
 func (f *JobFile) splitInputs(others int) (listed, packed []InputFile) {
@@ -36,8 +39,12 @@ func (f *JobFile) splitInputs(others int) (listed, packed []InputFile) {
 			listed = append(listed, in)
 		}
 	}
-	slices.SortFunc(packed, func(a, b InputFile) int { return strings.Compare(a.Path, b.Path) })
-	return listed, packed
+	return listed, sortedByPath(packed)
+}
+
+func sortedByPath(files []InputFile) []InputFile {
+	slices.SortFunc(files, func(a, b InputFile) int { return strings.Compare(a.Path, b.Path) })
+	return files
 }
 
 // planTaskInputs adds the inputs of level 0, and returns the path of their archive if they need one.
@@ -54,7 +61,7 @@ func (pl *planner) planTaskInputs(ctx context.Context, p *Plan, count counter) (
 	for _, in := range p.Spec.Inputs {
 		room -= in.Size
 	}
-	a, err := software.Once(pl.memo, func() (hashed, error) { return pl.archive(ctx, packed, count) }, "archive", packed)
+	a, err := software.Once(pl.memo, func() (hashed, error) { return pl.archive(ctx, packed, maxArchiveInMemory, count) }, "archive", packed)
 	switch {
 	case err != nil:
 		return "", err
@@ -97,8 +104,8 @@ func (pl *planner) checkPackedPaths(packed []InputFile, listed []task.Input) err
 	return nil
 }
 
-// archive hashes the archive of some files, without writing it to disk.
-func (pl *planner) archive(ctx context.Context, inputs []InputFile, count counter) (hashed, error) {
+// archive hashes the archive of some files, without writing it to disk. It stays in memory if it has at most keep bytes.
+func (pl *planner) archive(ctx context.Context, inputs []InputFile, keep int64, count counter) (hashed, error) {
 	var a archiveReader
 	var entries []inputarchive.File
 	size := int64(0)
@@ -117,7 +124,7 @@ func (pl *planner) archive(ctx context.Context, inputs []InputFile, count counte
 	var kept bytes.Buffer
 	sum, pieces := hashing.New(), task.PieceLister{}
 	to := io.MultiWriter(sum, &pieces)
-	if size <= maxArchiveInMemory {
+	if size <= keep {
 		to = io.MultiWriter(to, &kept)
 	}
 	_, _ = to.Write(a.index) // these writers never fail

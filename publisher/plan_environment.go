@@ -26,15 +26,24 @@ type Environment struct {
 	Packages []Package
 }
 
-// Package is a package in an Environment.
+// Package is a package in an Environment, or a model.
 type Package struct {
 	Name, Version string
 	Private       string // the private index or local path that it comes from, or ""
 }
 
-// chooseSoftware builds the job's environment if it needs one, selects the runtime for the scripts that run in
-// WebAssembly, and adapts the default limits to both.
+// chooseSoftware fetches the job's models, builds its environment if it needs one, selects the runtime for the scripts that
+// run in WebAssembly, and adapts the default limits to both.
 func (pl *planner) chooseSoftware(ctx context.Context) (err error) {
+	if pl.models, err = scriptsOf(pl.job()).FetchModels(ctx); err != nil {
+		return err
+	}
+	for _, in := range pl.models.Inputs {
+		pl.Inputs = append(slices.Clip(pl.Inputs), InputFile(in))
+	}
+	if pl.models.Env != nil {
+		pl.Env = MergeEnv(pl.models.Env, pl.Env)
+	}
 	pl.environment, err = scriptsOf(pl.job()).BuildEnvironment(ctx, pl.tryWebAssembly)
 	if err != nil {
 		return err
@@ -107,7 +116,6 @@ func (pl *planner) planEnvironment(ctx context.Context, p *Plan) error {
 	for _, locked := range e.Packages {
 		p.Environment.Packages = append(p.Environment.Packages, Package(locked))
 	}
-	p.publish = slices.Clip(pl.Requirements.Publish)
 	err := pl.attach(ctx, p, job.Main, nil, &p.Spec.Args, &p.Spec.Inputs)
 	if to := p.Spec.Reduce; err == nil && pl.reducesInImage() {
 		err = pl.attach(ctx, p, job.Reduce, nil, &to.Args, &to.Inputs)

@@ -1,18 +1,16 @@
 package publisher
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
 
-// Consent returns an error if submitting the plan would publish a private package without the user's permission. If
+// Consent returns an error if submitting the plan would publish a private package or model without the user's permission. If
 // ask is not nil, it is called for each such package, and gives that permission by returning nil.
 func (p *Plan) Consent(ask func(Package) error) error {
-	if p.Environment == nil {
-		return nil
-	}
 	var names, origins []string
-	for _, private := range p.Environment.Packages {
+	for _, private := range slices.Concat(cmp.Or(p.Environment, &Environment{}).Packages, p.Models) {
 		switch {
 		case private.Private == "" || slices.ContainsFunc(p.publish, private.isNamed):
 		case ask == nil:
@@ -27,7 +25,7 @@ func (p *Plan) Consent(ask func(Package) error) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return CodeUsage.Errorf("anyone can download a job's environment, and this one contains %s. To allow that, add --publish %s, or publish: [%s] in a job file",
+	return CodeUsage.Errorf("anyone can download a job's environment and inputs, and this job has %s. To allow that, add --publish %s, or publish: [%s] in a job file",
 		strings.Join(origins, ", "), strings.Join(names, ","), strings.Join(names, ", "))
 }
 

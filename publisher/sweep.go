@@ -22,7 +22,7 @@ func (p *Plan) continuing(row *table.Row) *Plan {
 	next.Blobs = slices.Clone(p.Blobs)
 	s := &next.Spec
 	s.Name, s.Seed, s.Reuse, s.Continues = old.Name, old.Seed, old.Reuse, cmp.Or(old.Continues, row.Job)
-	s.Reduce, s.Only, next.unpacked = nil, nil, nil
+	s.Reduce, s.Only, s.Part, next.unpacked = nil, nil, old.Part, nil
 	return &next
 }
 
@@ -102,8 +102,8 @@ type Extension struct {
 // A number that the sweep already has takes the sweep's spelling, unless the plan's job file quotes it.
 func (p *Plan) Extension(rows []table.Row, more task.Split, blobs table.Blobs) (x Extension, _ error) {
 	next, names := p.continuing(&rows[0]), rows[0].Spec.Parameters()
-	if len(names) == 0 {
-		return x, errors.New("a job that is split by lines has no parameters to extend; submit the new lines as a separate job")
+	if len(names) == 0 || next.Spec.Part > 0 || p.Spec.Part > 0 {
+		return x, errors.New("a job that is split by lines or files has no parameters to extend; submit the new ones as a separate job")
 	}
 	if rows[0].Spec.Split.Kind == task.SplitRange && more.Kind == task.SplitGrid {
 		return x, errors.New("the job is split by a range; raise split.range.to in its job file, and pass that file instead")

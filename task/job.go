@@ -78,6 +78,18 @@ type JobSpec struct {
 	Setup *Setup `msgpack:"x,omitempty" since:"3"` // for the tasks of level 0, and the program that checks their proofs
 
 	BOINC *BOINCApp `msgpack:"b,omitempty" since:"4"` // nil: BOINC clients get its tasks only if they are WebAssembly
+
+	// Part is how many lines or files each task but the last gets, if the tasks share out one input, and the files that they
+	// write are to be joined. Otherwise it is 0.
+	Part uint64 `msgpack:"t,omitempty" since:"4"`
+}
+
+// InputBytes returns the size of the inputs that all tasks of level 0 share.
+func (s *JobSpec) InputBytes() (n int64) {
+	for _, in := range slices.Concat(s.Inputs, s.Results) {
+		n += in.Size
+	}
+	return n
 }
 
 // Input is a file that every task of a job finds at /in/Path.

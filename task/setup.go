@@ -155,7 +155,8 @@ func (s *JobSpec) validateSetup() error {
 	switch archive := s.Setup.Archive; {
 	case s.Setup.isEmpty():
 		return refuse("setup: it is empty, so it must be omitted")
-	case archive != "" && (archive == s.Stdin || !slices.ContainsFunc(s.Inputs, func(in Input) bool { return in.Path == archive })):
+	case archive != "" && (archive == s.Stdin || !slices.ContainsFunc(s.Inputs, func(in Input) bool { return in.Path == archive }) &&
+		!slices.ContainsFunc(s.Split.InputColumns(), func(c Column) bool { return s.Part > 0 && c.Input == archive })):
 		return refuse("inputs: the archive %q must be an input other than stdin", clip(archive))
 	}
 	return validateArgs("env", s.Setup.Env, s.Split.placeholders())

@@ -34,6 +34,7 @@ type Facts struct {
 	Variables []Variable
 	Literals  []string // the strings of the code that tasks can reach, with control characters escaped
 	Commands  []string // templates, as in Paths, of the command lines that it gives to subprocess, os.system and the like
+	Models    []string // that it loads from the Hugging Face Hub; "" stands for those whose names are known only at run time
 	Names     string   // all names in the code, in lower case
 
 	Native        bool // it may need more than its imports show, or compute differently in WebAssembly

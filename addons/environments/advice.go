@@ -171,6 +171,9 @@ func Advice(stderr string) string {
 		return cmp.Or(LocalAdvice(module),
 			fmt.Sprintf("The environment has no module %s. Add its package, probably %s, to the requirements. If it is your own code, make it an input.", module, Distribution(module)))
 	}
+	if lastMatch(`(LocalEntryNotFoundError|OfflineModeIsEnabled|couldn't connect to .https://huggingface)`, stderr) != "" {
+		return "The task needs a model, or a file of one, that the job does not have. Run the job again with --model OWNER/NAME, or --model OWNER/NAME:FILE for other weights."
+	}
 	if strings.Contains(stderr, "only 0-dimensional arrays can be converted") {
 		return "If the array has one element, the code was written for an older numpy. Try --with 'numpy<2.4'."
 	}

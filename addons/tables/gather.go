@@ -82,8 +82,8 @@ func (g *Gatherer) Unsaved(a *app, file *publisher.JobFile, job *local.Job) {
 	}))
 }
 
-// Fetched gathers a job, or the final steps of a chain, that were downloaded into dir.
-func (g *Gatherer) Fetched(ctx context.Context, f *publisher.FetchedChain, dir, to string) {
+// Fetched gathers a job, or the final steps of a chain, that were downloaded into dir. place may be nil.
+func (g *Gatherer) Fetched(ctx context.Context, f *publisher.FetchedChain, dir, to string, place func(string) string) {
 	jobs := []string{dir}
 	if f.Folder != nil {
 		jobs = f.Folder.FinalJobs()
@@ -92,7 +92,7 @@ func (g *Gatherer) Fetched(ctx context.Context, f *publisher.FetchedChain, dir, 
 		g.fail(fmt.Errorf("the chain is %s, so it has no final results to gather; use --out alone to fetch the results so far", f.Folder.Manifest.State))
 	}
 	for _, job := range jobs {
-		g.job(ctx, job, to, nil)
+		g.job(ctx, job, to, place)
 	}
 }
 
@@ -184,6 +184,9 @@ func showGathered(say func(string, ...any), g publisher.Gathered) error {
 	}
 	if g.Omitted > 0 {
 		say("Not gathered: the files of %s that failed, or whose result is missing or not final yet", terminal.Plural(g.Omitted, "task"))
+	}
+	if len(g.Joined) > 0 {
+		say("Joined:       %s, in the order of the input", terminal.ClipLine(strings.Join(g.Joined, ", "), 80))
 	}
 	if len(g.Shared) > 0 {
 		say("Kept once:    %s, which several tasks wrote identically; tasks cannot append to one file", terminal.ClipLine(strings.Join(g.Shared, ", "), 80))

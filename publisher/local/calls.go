@@ -37,6 +37,9 @@ func tryTask(say func(format string, args ...any)) publisher.TryTask {
 		} else if err != nil {
 			return trial, err
 		}
+		if !plan.Spec.Packed() {
+			return publisher.Trial{Work: o.Work, Outputs: o.Outputs, Lost: o.Exit != 0}, nil
+		}
 		rows, err := table.Rows(task.JobID{}, &plan.Spec, files.Blobs(ctx))
 		if err != nil {
 			return trial, err

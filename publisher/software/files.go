@@ -30,7 +30,8 @@ func (j *Job) Local(name string) string { return Local(j.Dir, name) }
 
 // Provides reports whether a path is an input, or a directory with inputs.
 func (j *Job) Provides(name string) bool {
-	return slices.Contains(j.SplitInputs, name) || slices.ContainsFunc(j.Main.Inputs, func(in Input) bool { return strings.HasPrefix(in.Path+"/", name+"/") })
+	within := func(path string) bool { return strings.HasPrefix(path+"/", name+"/") }
+	return slices.ContainsFunc(j.SplitInputs, within) || slices.ContainsFunc(j.Main.Inputs, func(in Input) bool { return within(in.Path) })
 }
 
 // InputRemedy completes a sentence such as "if tasks need ...". It names a local file, and says how to make it an input,

@@ -45,6 +45,7 @@ type Job struct {
 
 	Image        string
 	ImageVersion int
+	Models       []string
 	Packages     []string
 	Runtime      string
 	Python       cpython.Tools

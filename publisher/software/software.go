@@ -7,6 +7,7 @@ package software
 import (
 	"context"
 	"io"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
@@ -18,6 +19,8 @@ type Scripts interface {
 	Module(ctx context.Context) string
 	// Parser reads the arguments that the main program declares.
 	Parser(ctx context.Context) Parser
+	// FetchModels returns the job's models, and warns of others that its script loads.
+	FetchModels(ctx context.Context) (Models, error)
 	// BuildEnvironment returns the job's environment, or nil if it runs without one. tryWebAssembly returns the error
 	// that planning the job for the WebAssembly runtime would give.
 	BuildEnvironment(ctx context.Context, tryWebAssembly func(context.Context) error) (*Environment, error)
@@ -93,6 +96,18 @@ type Environment struct {
 	Modules     []string // the top-level names that Python can import
 	Commands    []string // the programs on its PATH
 	ExtendsPath bool     // Python may find more modules than those listed
+}
+
+// Models are the pretrained models of a job.
+type Models struct {
+	Inputs []Input
+	Env    []string // what makes libraries find them
+	Pinned []Package
+}
+
+// Has reports whether a model is among them.
+func (m *Models) Has(name string) bool {
+	return slices.ContainsFunc(m.Pinned, func(p Package) bool { return p.Name == name })
 }
 
 // Package has the fields of publisher.Package.

@@ -10,7 +10,7 @@ import json
 import sys
 import zipimport
 
-from . import habits, options
+from . import habits, models, options
 from .imports import Project
 from .paths import Tracer
 
@@ -30,6 +30,7 @@ def describe(project: Project) -> dict[str, object]:
         "Paths": tracer.paths(),
         "Literals": sorted(tracer.literals),
         "Commands": sorted(tracer.commands),
+        "Models": sorted({name for source in sources for name in models.loaded(source)}),
         **habits.describe(sources),
     }
 

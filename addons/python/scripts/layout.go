@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/addons/cpython"
+	"github.com/sheafgrid/sheaf/addons/models"
 	"github.com/sheafgrid/sheaf/addons/python/scriptdirs"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/publisher/software"
@@ -34,9 +35,19 @@ func (j *Job) usesParent(script *cpython.Script) bool {
 	})
 }
 
-// TaskEnv returns the variables of the job's tasks, given the paths of their inputs. For a script in an environment that
-// reaches inputs through "..", it adds the variable that makes them appear there.
+// TaskEnv returns the variables of the job's tasks, given the paths of their inputs. They keep Hugging Face's libraries
+// from waiting for a network.
 func (j *Job) TaskEnv(ctx context.Context, inputs []string) []string {
+	env := j.withParent(ctx, inputs)
+	if j.Environment != nil && slices.Contains(j.Environment.Modules, "huggingface_hub") && !j.Sets("HF_HUB_OFFLINE") {
+		return append(slices.Clip(env), models.Offline)
+	}
+	return env
+}
+
+// withParent returns the job's variables. For a script in an environment that reaches inputs through "..", it adds the
+// variable that makes them appear there.
+func (j *Job) withParent(ctx context.Context, inputs []string) []string {
 	if !j.IsNative() || j.Sets(image.ParentVariable) {
 		return j.Env
 	}

@@ -30,16 +30,18 @@ func InEnvironments(try publisher.TryTask, check func(context.Context) error, sa
 	tryNatively := remembered(userdir.Work("trials"), try)
 	var warned sync.Once
 	return func(ctx context.Context, plan *publisher.Plan) (publisher.Trial, error) {
-		if plan.Spec.Meter != task.MeterPinnedAMD64 {
+		if !task.PlatformOf(plan.Spec.Meter).Native() {
 			return try(ctx, plan)
 		}
 		trial, err := tryNatively(ctx, plan)
 		if err == nil || check(ctx) == nil || ctx.Err() != nil {
 			return trial, err
 		}
-		warned.Do(func() {
-			say("this machine cannot run the environment to measure the calls, so each gets its own task; if they are short, set chunksize")
-		})
+		if plan.Spec.Packed() { // otherwise the planner says what it does instead
+			warned.Do(func() {
+				say("this machine cannot run the environment to measure the calls, so each gets its own task; if they are short, set chunksize")
+			})
+		}
 		return publisher.Trial{Lost: true}, nil
 	}
 }
@@ -55,7 +57,7 @@ func remembered(dir string, try publisher.TryTask) publisher.TryTask {
 			return trial, nil
 		}
 		trial, err = try(ctx, plan)
-		if err != nil {
+		if err != nil || trial.Lost && !plan.Spec.Packed() { // the cause may pass
 			return trial, err
 		}
 		stored, err = json.Marshal(trial)

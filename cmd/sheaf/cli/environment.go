@@ -17,8 +17,8 @@ type EnvironmentFlags struct {
 	Requirements string   `help:"The packages that the job needs: a requirements.txt, pyproject.toml, environment.yml or sheaf.lock." placeholder:"FILE" group:"Software:"`
 	With         []string `help:"A package that the job needs, such as scipy or 'numba>=0.60'. Can be repeated." sep:"none" placeholder:"PACKAGE" group:"Software:"`
 	Native       bool     `help:"Run the script in a native environment, even if WebAssembly would do." group:"Software:" rare:""`
-	Upgrade      bool     `help:"Resolve the requirements again, instead of keeping the versions of the last run." group:"Software:" rare:""`
-	Publish      []string `help:"Allow this private or local package to be uploaded to a cluster, where anyone can read it. Can be repeated." placeholder:"NAME" group:"Software:" rare:""`
+	Upgrade      bool     `help:"Resolve the requirements and models again, instead of keeping the versions of the last run." group:"Software:" rare:""`
+	Publish      []string `help:"Allow this private or local package, or gated model, to be uploaded to a cluster, where anyone can read it. Can be repeated." placeholder:"NAME" group:"Software:" rare:""`
 }
 
 // Wanted returns the requirements that the flags describe.

@@ -108,6 +108,9 @@ class Cluster(Executor):
         `reuse` and `args`. `progress=False` hides the progress bar. `out` is a directory in which to keep a local
         job's results, including the files that its tasks wrote.
 
+        `models` are the names of pretrained models that tasks load. `split` is a file or directory that `map` divides
+        among the tasks of a script. `gather` is a directory that gets the tasks' files before `Table.wait` returns.
+
         `check={"trusted_sites": True}` lets different machines of a site that the operator trusts confirm each other.
 
         `requirements` is a file such as requirements.txt, or a list such as ["scipy", "numba>=0.60"]. Calls that need
@@ -143,12 +146,13 @@ class Cluster(Executor):
                 return self._map_buffered(program, zip(*iterables), buffersize, parameters)
             lazy = any(isinstance(iterable, Iterator) for iterable in iterables)
             return self._map_in_order(program, listed(zip(*iterables)) if lazy else list(zip(*iterables)), parameters)
-        chunksize = None if accepts(program, "chunksize") else parameters.pop("chunksize", None)
+        split = "split" in self._options
+        chunksize = None if accepts(program, "chunksize") and not split else parameters.pop("chunksize", None)
         environment = self._environment()
         axes, earlier = _sorted_out(parameters, callable(program))
 
         def pack(stack: _stack.Stack) -> Job:
-            job = Job(program, axes, environment, grid=True, earlier=earlier, stack=stack)
+            job = Job(program, axes, environment, grid=True, earlier=earlier, stack=stack, split=split)
             job.set_chunksize(chunksize)
             job.add(axes)
             self._give(job, earlier)
@@ -381,6 +385,8 @@ class Cluster(Executor):
         looped = called_by("scipy", "emcee", "sheaf._handover")  # one of many jobs for a single call of the user's
         keys = {"progress": not looped, **self._options, "seed": self._seed(job, batch or looped)}
         shown, id = keys.pop("progress", True), keys.pop("out", str(job.folder / "results"))
+        if "gather" in keys and isinstance(job, RoundsJob):
+            raise TypeError("gather does not apply to rounds; use out, or run: sheaf job fetch JOB --gather DIR")
         file = job.write(keys)
         if self._server:
             runtime: dict[str, Any] = {"native": True} if job.native else {"stack": sorted(job.luggage.modules.stack)}
@@ -394,7 +400,7 @@ class Cluster(Executor):
 
     def _start(self, job: Job, batch: bool = False) -> Table:
         id, name, command, hidden = self._submit(job, batch)
-        table = Table(id, name, job.tasks, command, self._server, job, batch or hidden)
+        table = Table(id, name, job.tasks, command, self._server, job, batch or hidden, self._options.get("gather"))
         return table if batch else self._note(table)  # batches are known by their futures
 
     def _note(self, started: F) -> F:

@@ -62,9 +62,11 @@ class Job:
         grid: bool,
         earlier: Iterable[str] = (),
         stack: _stack.Stack = frozenset(),
+        split: bool = False,
     ) -> None:
-        """`earlier` are the parameters that get other jobs' results, by `link` or `carry`."""
+        """`earlier` are the parameters that get other jobs' results, by `link` or `carry`. A `split` job has none."""
         self.grid = grid
+        self._splits = split
         self.luggage = Luggage(environment, stack=stack)
         self.native = False
         self.values: dict[str, list[Any]] = {name: [] for name in names}
@@ -76,7 +78,7 @@ class Job:
         self.shared = 0  # the number of tasks, once a cluster has the job with its calls packed
         self._chunksize: dict[str, int] = {}
         self.inputs: list[str] = []  # the user's files that the job reads
-        if not self.values and not self._paths:
+        if not self.values and not self._paths and not split:
             raise TypeError("no parameters given; pass at least one, as in map(simulate, seed=range(100))")
         self._function, self._file, self._classes = "", "", ""
         if callable(program):
@@ -173,7 +175,8 @@ class Job:
 
     @property
     def tasks(self) -> int:
-        return self._count(map(len, self.values.values()))
+        """It is 0 for a job that is split, since only planning can tell."""
+        return 0 if self._splits else self._count(map(len, self.values.values()))
 
     def parameters(self, index: int) -> dict[str, Any]:
         """The user's own objects that a task got. In a grid, the last parameter varies fastest."""
@@ -213,13 +216,15 @@ class Job:
 
     def _keys(self, options: Mapping[str, Any]) -> dict[str, Any]:
         args = [f"{{{self.column(name)}}}" for name in self.values]
+        if "split" in options and (self._function or self.values):
+            raise TypeError("split applies only to a script or program without parameters; give a function its items")
         keys = {
             "name": self.name,
             "program": self._file,
             "args": args,
             **options,
             **self._chunksize,
-            "split": self._split(),
+            "split": options.get("split") or self._split(),
         }
         if self._function:
             keys["program"] = self._main("__main__.py", "run")
@@ -231,8 +236,8 @@ class Job:
             pickles = self._save(_call.PICKLES, self.luggage.pickles())
             keys["inputs"] = [*keys.get("inputs", ()), pickles, *self._carried]
             keys["packages"] = [*keys.get("packages", ()), *self._packages()]
-        elif "chunksize" in keys:
-            raise TypeError("chunksize applies only to functions; each run of a script or program is a task")
+        elif "chunksize" in keys and "split" not in options:
+            raise TypeError("chunksize applies only to functions and to split; otherwise each run is a task")
         if self.after:
             keys["after"] = self.after
         else:
@@ -329,7 +334,7 @@ def anchored(options: Mapping[str, Any]) -> dict[str, Any]:
     """Keys of a job file with absolute paths, as the file is written elsewhere."""
     out = {}
     for key, value in options.items():
-        if key in ("inputs", "packages", "publish") and isinstance(value, (str, os.PathLike)):
+        if key in ("inputs", "packages", "publish", "models") and isinstance(value, (str, os.PathLike)):
             value = [value]
         if key == "inputs":
             value = [_input(item) for item in value]
@@ -339,10 +344,10 @@ def anchored(options: Mapping[str, Any]) -> dict[str, Any]:
             value = long_form(value)
         elif key in ("check", "compare", "reduce") and isinstance(value, Mapping):
             value = anchored(value)
-        elif key in ("out", "program", "proof", "runtime"):
+        elif key in ("out", "program", "proof", "runtime", "gather"):
             value = os.path.abspath(value)
-        elif key == "gather":  # the files would land beside the temporary job file
-            raise TypeError("gather is not available from Python; use out, or run: sheaf job fetch JOB --gather DIR")
+        elif key == "split":
+            value = _input(value)
         out[key] = value
     return out
 

@@ -17,7 +17,7 @@ from ._errors import Error, warn
 from ._files import WrittenFiles
 from ._followed import Followed, Plot
 from ._job import Job
-from ._program import Command
+from ._program import Command, call
 from ._row import Row, printable, report_losses
 
 SHOWN = 10  # rows, where a table is printed
@@ -39,8 +39,10 @@ class Table(Followed):
         server: Sequence[str],
         job: Job | None,
         quiet: bool,
+        gather: str | None = None,
     ) -> None:
         self._tasks = tasks
+        self._gather = gather
         self._shared = job.shared if job else 0
         self._in_parts = False  # whether some rows come from other jobs, or will
         self._calls_in_first_task = 0
@@ -55,6 +57,16 @@ class Table(Followed):
         super().__init__(id, name, [*command, "--follow", "--stdout"], server, job, quiet)
 
     def _lines(self) -> Iterator[dict[str, Any]]:
+        try:
+            yield from self._lines_with_retries()
+            if self._gather and self._server:  # a local job gathers as its job file says
+                call("job", "fetch", self.id, "--gather", self._gather, *self._server)
+        except Error as error:
+            if self._gather and self.state == "done":
+                self._error = error
+            raise
+
+    def _lines_with_retries(self) -> Iterator[dict[str, Any]]:
         """Holds back the calls whose task ended early or left a link, and has the cluster repeat them."""
         for left in reversed(range(MAX_RETRIES)):
             lost = {}
@@ -135,7 +147,8 @@ class Table(Followed):
 
     def _report_files(self) -> None:
         with self._changed:
-            self._files.report(self.name)
+            if not self._gather:
+                self._files.report(self.name)
 
     def _await_sample(self, early: Sequence[Row] = (), deadline: float | None = None) -> None:
         """Waits until no sample can replace a row. Raises if one has replaced some of the `early` rows."""

@@ -26,6 +26,8 @@ type fetchCommand struct {
 	OnlyLast    bool   `help:"If it is a chain, fetch only its last job."`
 	tables.GatherFlag
 	cli.ResultFlags
+
+	place func(string) string // see publisher.Gathering
 }
 
 func (c *fetchCommand) Run(a *app) error {
@@ -85,7 +87,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	if sweep.Rows != nil {
 		g.Sweep(a, s, sweep, j.Job, out, c.Gather)
 	} else if c.Gather != "" {
-		g.Fetched(a.Context, f, out, c.Gather)
+		g.Fetched(a.Context, f, out, c.Gather, c.place)
 	}
 	report, failures := c.report(j, f), shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}
 	report.Gathered = g.Done

@@ -3,6 +3,7 @@ package jobs
 import (
 	"cmp"
 	"os"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/addons/tables"
@@ -15,14 +16,17 @@ import (
 
 // jobFlags describe a job: by its file, or by a program and its parameters.
 type jobFlags struct {
-	File   string      `arg:"" help:"A job file, a directory containing job.yaml, a directory of job files, a program, or a container image." placeholder:"FILE"`
-	Args   programArgs `arg:"" optional:"" sep:"none" help:"The program's arguments. Arguments like seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values becomes a task."`
-	Module bool        `short:"m" help:"FILE is the name of a Python module or package, to be started as by python -m."`
-	Table  string      `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
-	Input  []string    `help:"For a program: an input file or directory. Can be repeated." sep:"none" placeholder:"FILE"`
-	Stdin  string      `help:"For a program: a file that it reads as standard input." placeholder:"FILE" rare:""`
+	File      string      `arg:"" help:"A job file, a directory containing job.yaml, a directory of job files, a program, or a container image." placeholder:"FILE"`
+	Args      programArgs `arg:"" optional:"" sep:"none" help:"The program's arguments. Arguments like seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values becomes a task."`
+	Module    bool        `short:"m" help:"FILE is the name of a Python module or package, to be started as by python -m."`
+	Table     string      `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
+	Input     []string    `help:"For a program: an input file or directory. Can be repeated." sep:"none" placeholder:"FILE"`
+	Split     string      `help:"For a program: divide a file among tasks by lines, or a directory by files. Each task finds its part under the same path." placeholder:"PATH"`
+	Chunksize uint64      `help:"With --split: how many lines or files each task gets. Default: chosen by trying the program on samples." placeholder:"N" rare:""`
+	Stdin     string      `help:"For a program: a file that it reads as standard input." placeholder:"FILE" rare:""`
 
 	InputColumn []string `help:"For a program: a column of --table that names an input file for each task, which finds it at /in/PATH. Can be repeated." sep:"none" placeholder:"COLUMN[=PATH]" rare:""`
+	Model       []string `help:"A model from the Hugging Face Hub that the job needs. Tasks find it by name, offline. Can be repeated." sep:"none" placeholder:"NAME[@REVISION]" group:"Software:"`
 	cli.SetupFlags
 	cli.ScriptFlags
 	cli.LimitFlags
@@ -40,7 +44,10 @@ func (f *jobFlags) load(a *app, python cpython.Tools) (chain *publisher.ChainFil
 	} else if !f.Module {
 		f.File = cmp.Or(publisher.MainOf(f.File), f.File)
 	}
-	switch described := len(f.Args)+len(f.Input)+len(f.InputColumn)+len(f.Package) > 0 || f.Table != "" || f.Stdin != "" || f.Runtime != ""; {
+	if f.Chunksize > 0 && f.Split == "" {
+		return nil, terminal.Usagef("--chunksize applies only to --split; in a job file, set the key chunksize")
+	}
+	switch described := len(f.Args)+len(f.Input)+len(f.InputColumn)+len(f.Package) > 0 || f.Table != "" || f.Split != "" || f.Stdin != "" || f.Runtime != ""; {
 	case described && !f.Module && tables.IsJobFile(f.File):
 		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages must be set in that file; to set them on the command line, specify the program instead", f.File)
 	case described || f.Module || software.Interpreter(f.File) != "" || image.Is(f.File) || (len(f.Env)+len(f.Mkdir) > 0 || f.Wanted().Given()) && !tables.IsJobFile(f.File):
@@ -55,6 +62,9 @@ func (f *jobFlags) load(a *app, python cpython.Tools) (chain *publisher.ChainFil
 	for _, file := range chain.Steps {
 		err = cmp.Or(err, f.ChangeLimits(&file.Limits), f.ChangeLimits(&file.ChosenLimits))
 		file.Python = python
+		if len(chain.Steps) == 1 || file.Requirements.Given() {
+			file.Models = slices.Compact(slices.Sorted(slices.Values(slices.Concat(file.Models, f.Model))))
+		}
 		if f.TrustedSites {
 			file.TrustSites()
 		}
@@ -70,6 +80,7 @@ func (f *jobFlags) program(a *app, python cpython.Tools) (*publisher.JobFile, er
 	args, flags := f.Args.split()
 	c := publisher.CommandLine{
 		Program: f.File, Args: args, Flags: flags, Table: f.Table, Inputs: f.Input, InputColumns: f.InputColumn, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime,
+		Split: f.Split, ChunkSize: f.Chunksize,
 		Env: f.Env, Mkdir: f.Dirs(), Out: f.out, Requirements: f.Wanted(), Invocation: a.Args, Python: python,
 	}
 	if f.Module {

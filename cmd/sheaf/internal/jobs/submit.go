@@ -25,18 +25,22 @@ type submitCommand struct {
 	Within  time.Duration `help:"Ask the cluster to promise to finish the job within this time, such as 36h or 2d. The public log records whether the promise was kept." placeholder:"TIME" rare:""`
 	Reach   *bool         `help:"Say how many machines may run the job, before uploading it. This is the default; with --json, --reach also prints the text to standard error." negatable:"" rare:""`
 	Attend  bool          `hidden:"" help:"Another command is about to wait for the job."`
+	tables.GatherFlag
 	tables.Flags
 	cli.ResultFlags
+
+	place func(string) string // see publisher.Gathering
 }
 
 func (c *submitCommand) Run(a *app) error {
 	p, err := c.Printer(a)
-	if err != nil {
+	if err := cmp.Or(err, tables.CheckGather(c.Gather, "")); err != nil {
 		return err
 	}
 	if err := task.CheckHandle(c.Project); c.Project != "" && err != nil {
 		return terminal.Usagef("--project: %v", err)
 	}
+	c.Watch = c.Watch || c.Gather != ""
 	if c.CSV == "-" { // standard output is reserved for the table
 		aside := *a
 		aside.Stdout, a = a.Stderr, &aside
@@ -54,14 +58,23 @@ func (c *submitCommand) Run(a *app) error {
 	}
 	switch {
 	case c.wantsTable():
-		return c.awaitTable(a, p, s, id)
+		return c.gather(a, id, c.awaitTable(a, p, s, id))
 	case c.Watch:
-		return watch(a, s, id)
+		return c.gather(a, id, watch(a, s, id))
 	}
 	a.Say("Watch it with:         sheaf job watch %s --server %s", id, s.Servers())
 	showNextSteps(a, s, id)
 	a.Say("%s", id)
 	return nil
+}
+
+// gather applies --gather to a job that has ended, even if some of its tasks have failed.
+func (c *submitCommand) gather(a *app, id task.JobID, outcome error) error {
+	if c.Gather == "" || outcome != nil && cli.ExitCode(a.Context, outcome) != terminal.ExitTaskErrors {
+		return outcome
+	}
+	fetch := fetchCommand{Job: id.String(), GatherFlag: c.GatherFlag, ResultFlags: c.ResultFlags, place: c.place}
+	return cmp.Or(fetch.Run(a), outcome)
 }
 
 func (c *submitCommand) wantsTable() bool { return !reflect.ValueOf(c.Flags).IsZero() }
@@ -131,7 +144,11 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 	}
 	a.Print(result)
 	a.Say("Submitted %s of project %s as job %s: %s.", plan.Chain.Name, plan.Project, id, what)
-	tables.ShowHowToGather(a, file, id, s.Servers())
+	if c.Gather == "" {
+		tables.ShowHowToGather(a, file, id, s.Servers())
+	} else if job := file.Job(); job != nil {
+		c.place = job.GatherPlace(a.Context)
+	}
 	if c.Within > 0 {
 		a.Say("The cluster has agreed to finish it within %s.", terminal.MillisText(uint64(c.Within.Milliseconds())))
 	}

@@ -1,0 +1,164 @@
+package models
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
+	"github.com/sheafgrid/sheaf/publisher/software"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Variables that make Hugging Face's libraries read the job's models, and fail at once on any other.
+const (
+	Cache   = "HF_HUB_CACHE=/in/" + inputDir
+	Offline = "HF_HUB_OFFLINE=1"
+)
+
+const inputDir = "huggingface"
+
+// Ref names a model: NAME[@REVISION][:FILE].
+type Ref struct {
+	Name, Revision string
+	File           string // a pattern for the weights, or "" if Sheaf is to choose them
+}
+
+var refSyntax = lazyregexp.New(`^((?:\w[\w.-]{0,95}/)?\w[\w.-]{0,95})(?:@(\w[\w./-]{0,99}))?(?::(.+))?$`)
+
+// Parse reads a Ref. Its revision is main unless it says otherwise.
+func Parse(text string) (Ref, error) {
+	m := refSyntax.FindStringSubmatch(text)
+	if m == nil || strings.Contains(m[1]+m[2], "..") {
+		return Ref{}, fmt.Errorf("%q is not the name of a model; write OWNER/NAME or OWNER/NAME@REVISION, or make a local directory an input", software.Clip(text))
+	}
+	return Ref{Name: m[1], Revision: cmp.Or(m[2], "main"), File: m[3]}, nil
+}
+
+// folder is the model's directory in a cache.
+func (r Ref) folder() string { return "models--" + strings.ReplaceAll(r.Name, "/", "--") }
+
+// Store is a user's Hugging Face cache, and the hub that fills it.
+type Store struct {
+	Endpoint, Token string
+	Cache           string
+	Offline         bool   // use only the cache
+	Work            string // Sheaf's own directory, which remembers what the hub has said
+	Upgrade         bool   // ask the hub again
+
+	Progress func(step string, done, total int) // may be nil
+}
+
+const publicHub = "https://huggingface.co"
+
+// UserStore returns the Store that Hugging Face's libraries would use.
+func UserStore() *Store {
+	user, _ := os.UserHomeDir() // without one, the cache is in the current directory
+	home := cmp.Or(os.Getenv("HF_HOME"), filepath.Join(cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(user, ".cache")), "huggingface"))
+	token, _ := fsutil.ReadRegular(cmp.Or(os.Getenv("HF_TOKEN_PATH"), filepath.Join(home, "token")), 4<<10) // most models need none
+	cache, _ := filepath.Abs(cmp.Or(os.Getenv("HF_HUB_CACHE"), filepath.Join(home, "hub")))
+	return &Store{
+		Endpoint: strings.TrimSuffix(cmp.Or(os.Getenv("HF_ENDPOINT"), publicHub), "/"),
+		Token:    strings.TrimSpace(cmp.Or(os.Getenv("HF_TOKEN"), string(token))),
+		Offline:  slices.Contains([]string{"1", "true", "yes", "on"}, strings.ToLower(os.Getenv("HF_HUB_OFFLINE"))),
+		Cache:    cache, Work: userdir.Work("models"),
+	}
+}
+
+// Add fetches a model, and adds it to those of a job. hints are the strings in the job's script and arguments, which may
+// name some of the model's files.
+func (s *Store) Add(ctx context.Context, to *software.Models, ref Ref, hints []string) error {
+	if err := os.MkdirAll(s.Work, 0o700); err != nil {
+		return err
+	}
+	rev, err := s.revision(ctx, ref)
+	if err != nil {
+		return err
+	}
+	files, err := needed(rev.Files, ref.File, hints)
+	if err != nil {
+		return err
+	}
+	snapshot := path.Join(ref.folder(), "snapshots", rev.Commit)
+	for _, f := range files {
+		local := filepath.Join(s.Cache, snapshot, f.Name)
+		if info, err := os.Stat(local); err != nil || info.Size() != f.Size {
+			if err := s.download(ctx, ref, rev.Commit, f, local); err != nil {
+				return fmt.Errorf("downloading %s: %w", f.Name, err)
+			}
+		}
+		to.Inputs = append(to.Inputs, software.Input{Path: path.Join(inputDir, snapshot, f.Name), File: local})
+	}
+	// Tasks get this commit whether they ask for the default, for the job's revision, or by a short hash, as pipelines do.
+	pointer := filepath.Join(s.Work, rev.Commit)
+	if userdir.Touch(pointer); !fsutil.Exists(pointer) {
+		err = fsutil.Save(pointer, []byte(rev.Commit), 0o600)
+	}
+	for _, name := range slices.Compact([]string{"main", ref.Revision, rev.Commit[:7]}) {
+		to.Inputs = append(to.Inputs, software.Input{Path: path.Join(inputDir, ref.folder(), "refs", name), File: pointer})
+	}
+	to.Pinned = append(to.Pinned, software.Package{Name: ref.Name, Version: rev.Commit[:7], Private: rev.Private})
+	return err
+}
+
+// revision is one commit of a model.
+type revision struct {
+	Commit  string
+	Private string // see software.Package
+	Files   []file
+}
+
+const rememberFor = 90 * 24 * time.Hour
+
+// revision keeps to the commit of earlier runs, so that a repeated job is the same job.
+func (s *Store) revision(ctx context.Context, ref Ref) (rev revision, err error) {
+	memo := filepath.Join(s.Work, fmt.Sprintf("1-%s.json", task.Sum(fmt.Append(nil, s.Endpoint, " ", ref.Name, "@", ref.Revision))))
+	if text, _ := fsutil.ReadRegular(memo, maxListing); !s.Upgrade && json.Unmarshal(text, &rev) == nil && rev.check() == nil {
+		userdir.Touch(memo)
+		return rev, nil
+	}
+	if rev, err = s.ask(ctx, ref); err != nil {
+		if cached, ok := s.cached(ref); ok && !s.Upgrade && ctx.Err() == nil {
+			return cached, nil
+		}
+		return rev, err
+	}
+	userdir.Prune(s.Work, "*", 0, rememberFor)
+	text, err := json.Marshal(rev)
+	return rev, cmp.Or(err, fsutil.Save(memo, text, 0o600))
+}
+
+// cached returns what the cache has of a model.
+func (s *Store) cached(ref Ref) (rev revision, ok bool) {
+	commit, _ := fsutil.ReadRegular(filepath.Join(s.Cache, ref.folder(), "refs", ref.Revision), 100) // or else it is a commit
+	rev = revision{Commit: cmp.Or(strings.TrimSpace(string(commit)), ref.Revision), Private: "your cache, since the hub did not confirm that it is public"}
+	snapshot := os.DirFS(filepath.Join(s.Cache, ref.folder(), "snapshots", rev.Commit))
+	err := fs.WalkDir(snapshot, ".", func(name string, _ fs.DirEntry, err error) error {
+		if info, missing := fs.Stat(snapshot, name); missing == nil && info.Mode().IsRegular() {
+			rev.Files = append(rev.Files, file{Name: name, Size: info.Size()})
+		}
+		return err
+	})
+	return rev, err == nil && rev.check() == nil
+}
+
+var commitSyntax = lazyregexp.New(`^[0-9a-f]{40}$`)
+
+// check makes sure that the commit and the names are safe to use in paths.
+func (r *revision) check() error {
+	if !commitSyntax.MatchString(r.Commit) || slices.ContainsFunc(r.Files, func(f file) bool { return !filepath.IsLocal(f.Name) || f.Size < 0 }) {
+		return errors.New("the hub's list of files is not valid")
+	}
+	return nil
+}

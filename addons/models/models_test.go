@@ -1,0 +1,132 @@
+package models
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/publisher/software"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+func TestOnlyNeededFilesAreChosen(t *testing.T) {
+	const (
+		everything = "README.md config.json vocab.txt model.safetensors pytorch_model.bin tf_model.h5 rust_model.ot 1_Pooling/config.json " +
+			"2_Dense/config.json 2_Dense/pytorch_model.bin onnx/config.json onnx/model.onnx onnx/model.onnx_data onnx/model_q4.onnx openvino/openvino_model.bin logo.png"
+		shards = "model-00001-of-00002.safetensors model-00002-of-00002.safetensors model.safetensors.index.json " +
+			"pytorch_model-00001-of-00001.bin pytorch_model.bin.index.json original/consolidated.pth original/params.json"
+	)
+	for _, k := range []struct{ files, pattern, hints, want string }{
+		{everything, "", "", "config.json vocab.txt model.safetensors 1_Pooling/config.json 2_Dense/config.json 2_Dense/pytorch_model.bin"},
+		{everything, "", "onnx", "config.json vocab.txt 1_Pooling/config.json onnx/config.json onnx/model.onnx onnx/model.onnx_data"},
+		{everything, "", "model_q4.onnx logo.png", "config.json vocab.txt 1_Pooling/config.json onnx/config.json onnx/model_q4.onnx logo.png"},
+		{everything, "*.h5", "model_q4.onnx", "config.json vocab.txt tf_model.h5 1_Pooling/config.json"},
+		{everything, "*.gguf", "", "with :FILE"},
+		{shards, "", "", "model-00001-of-00002.safetensors model-00002-of-00002.safetensors model.safetensors.index.json"},
+		{"unet/diffusion_pytorch_model.safetensors unet/diffusion_pytorch_model.fp16.safetensors", "", "", "unet/diffusion_pytorch_model.safetensors"},
+		{"README.md tiny-Q8_0.gguf", "", "", "tiny-Q8_0.gguf"},
+		{"tiny-Q4_0.gguf tiny-Q8_0.gguf", "", "", "with :FILE"},
+		{"tokenizer.json", "", "", "tokenizer.json"},
+	} {
+		var files []file
+		for name := range strings.FieldsSeq(k.files) {
+			files = append(files, file{Name: name})
+		}
+		files, err := needed(files, k.pattern, strings.Fields(k.hints))
+		var names []string
+		for _, f := range files {
+			names = append(names, f.Name)
+		}
+		if got := strings.Join(names, " "); err == nil && got != k.want || err != nil && !strings.Contains(err.Error(), k.want) {
+			t.Errorf("with %q and %q: got %q, %v; want %q", k.pattern, k.hints, got, err, k.want)
+		}
+	}
+}
+
+// hub serves the model lab/tiny, whose weights are its commit.
+type hub struct {
+	commit, damage string
+	requests       int
+}
+
+func (h *hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch h.requests++; {
+	case r.Header.Get("Authorization") != "Bearer secret":
+		w.WriteHeader(http.StatusUnauthorized)
+	case r.URL.Path == "/api/models/lab/tiny/revision/v1":
+		weights := map[string]any{"rfilename": "model.safetensors", "size": 40, "lfs": map[string]any{"sha256": task.Sum([]byte(h.commit)).String()}}
+		_ = json.NewEncoder(w).Encode(map[string]any{"sha": h.commit, "siblings": []any{weights}})
+	case r.URL.Path == "/lab/tiny/resolve/"+h.commit+"/model.safetensors":
+		fmt.Fprint(w, h.damage+h.commit[len(h.damage):])
+	default:
+		w.WriteHeader(http.StatusNotFound)
+	}
+}
+
+func TestARevisionIsFetchedOnceAndKept(t *testing.T) {
+	first, second := strings.Repeat("a", 40), strings.Repeat("b", 40)
+	h := &hub{commit: first, damage: "x"}
+	server := httptest.NewServer(h)
+	defer server.Close()
+	s := &Store{Endpoint: server.URL, Cache: t.TempDir(), Work: filepath.Join(t.TempDir(), "new")}
+	want := func(text string) {
+		t.Helper()
+		var m software.Models
+		got := fmt.Sprint(s.Add(t.Context(), &m, Ref{Name: "lab/tiny", Revision: "v1"}, nil))
+		for _, in := range m.Inputs {
+			content, _ := os.ReadFile(in.File)
+			got += fmt.Sprintf(" %s=%.1s", path.Base(in.Path), content)
+		}
+		if got += fmt.Sprint(" ", m.Pinned); !strings.Contains(got, text) {
+			t.Errorf("got %q, want %q", got, text)
+		}
+	}
+	want("set HF_TOKEN")
+	s.Token = "secret"
+	want("does not match the size or the checksum")
+	if left, _ := filepath.Glob(filepath.Join(s.Cache, "*", "snapshots", "*", "*")); left != nil {
+		t.Errorf("a damaged download left %v", left)
+	}
+	h.damage = ""
+	want("<nil> model.safetensors=a main=a v1=a aaaaaaa=a [{lab/tiny aaaaaaa the hub in HF_ENDPOINT}]")
+	h.commit, h.requests = second, 0
+	if want("model.safetensors=a"); h.requests > 0 {
+		t.Errorf("a second run made %d requests", h.requests)
+	}
+	s.Upgrade = true
+	want("model.safetensors=b main=b")
+}
+
+func TestOnlyAnOpenModelIsPublic(t *testing.T) {
+	for flags, public := range map[string]bool{
+		`"private": false, "gated": false`: true, `"private": true, "gated": false`: false, `"private": false, "gated": "auto"`: false, `"private": false`: false,
+	} {
+		rev, err := decodeRevision(fmt.Appendf(nil, `{"sha": "%040d", %s}`, 0, flags))
+		if err != nil || (rev.Private == "") != public {
+			t.Errorf("%s: got %+v, %v", flags, rev, err)
+		}
+	}
+}
+
+func FuzzRevision(f *testing.F) {
+	f.Add(fmt.Appendf(nil, `{"sha": "%040d", "siblings": [{"rfilename": "a/model.onnx", "size": 1}]}`, 0))
+	f.Add(fmt.Appendf(nil, `{"sha": "%040d", "siblings": [{"rfilename": "../model.onnx"}]}`, 0))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		rev, err := decodeRevision(text)
+		if err != nil {
+			return
+		}
+		files, _ := needed(rev.Files, "", nil)
+		for _, f := range files {
+			if !filepath.IsLocal(filepath.Join(rev.Commit, f.Name)) || !filepath.IsLocal(f.Name) {
+				t.Errorf("%q leaves the cache", f.Name)
+			}
+		}
+	})
+}

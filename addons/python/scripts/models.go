@@ -1,0 +1,59 @@
+package scripts
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/addons/cpython"
+	"github.com/sheafgrid/sheaf/addons/models"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/publisher/software"
+)
+
+// FetchModels implements software.Scripts.
+func (j *Job) FetchModels(ctx context.Context) (fetched software.Models, _ error) {
+	facts := j.facts(ctx)
+	hints := slices.Concat(facts.Literals, j.Values)
+	if slices.ContainsFunc(facts.Imports, func(i cpython.Import) bool { return i.Module == "onnxruntime" || i.Module == "optimum" }) {
+		hints = append(hints, "onnx")
+	}
+	for _, name := range j.Models {
+		store := models.UserStore()
+		store.Upgrade, store.Progress = j.Requirements.Upgrade, j.Environments.Progress
+		ref, err := models.Parse(name)
+		if err != nil {
+			return fetched, j.Fail("models", "%w", err)
+		} else if fetched.Has(ref.Name) {
+			return fetched, j.Fail("models", "%s is named twice; a job can have only one revision of a model", ref.Name)
+		}
+		if err := store.Add(ctx, &fetched, ref, hints); err != nil {
+			return fetched, cmp.Or(ctx.Err(), j.Fail("models", "%s: %w", software.Clip(name), err))
+		}
+		fetched.Env = []string{models.Cache, models.Offline}
+	}
+	if !j.InheritsInputs && !j.Sets("HF_HUB_CACHE") && !j.Sets("HF_HOME") {
+		j.warnOfModels(facts, &fetched)
+	}
+	return fetched, nil
+}
+
+// warnOfModels names the models that the script would have to download.
+func (j *Job) warnOfModels(facts cpython.Facts, fetched *software.Models) {
+	remedy := "list %s under models"
+	if j.OnCommandLine() {
+		remedy = "add --model %s"
+	}
+	isLocal := func(name string) bool { return j.Provides(name) || fsutil.Exists(j.Local(name)) }
+	for _, name := range facts.Models {
+		if _, err := models.Parse(name); err == nil && !fetched.Has(name) && !isLocal(name) {
+			j.Doubt("%s loads the model %s, but tasks have no network; %s", j.Main.Name, name, fmt.Sprintf(remedy, name))
+		}
+	}
+	hasOwn := slices.ContainsFunc(j.Main.Inputs, func(in software.Input) bool { return strings.HasSuffix(in.Path, "config.json") })
+	if slices.Equal(facts.Models, []string{""}) && len(j.Models) == 0 && !hasOwn {
+		j.Doubt("%s seems to load a model by name, but tasks have no network; %s", j.Main.Name, fmt.Sprintf(remedy, "OWNER/NAME"))
+	}
+}
