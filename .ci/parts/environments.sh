@@ -41,6 +41,15 @@ examples() {
   done
 }
 
+check long models "$PYTHON" examples/models
+models() {
+  need espeak-ng python3-venv
+  need_runtime
+  need_sheaf
+  step "Hugging Face's quick starts, with models by name"
+  SHEAF="$BUILT/sheaf" examples/models/check.sh "$BUILT/models"
+}
+
 check long water "$PYTHON $LIBRARY $AGENT" addons/tables/stream.go lab/bench/{stream.go,trajectories.py} examples/{water,local.sh}
 water() {
   need_sheaf
