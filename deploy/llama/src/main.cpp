@@ -1,0 +1,65 @@
+// llama.wasm answers a file of requests in OpenAI's batch format with a GGUF model. It finds both among the task's inputs,
+// and writes answers.jsonl, with one line for each request. See docs/reference/llama.md.
+
+#include <cstdio>
+#include <dirent.h>
+#include <fstream>
+#include <memory>
+#include <stdexcept>
+
+#include "engine.h"
+
+namespace {
+
+constexpr size_t sequences_at_once = 2048; // whose requests are held in memory
+
+void find_files(const std::string &path, const std::string &ending, std::vector<std::string> &found)
+{
+	std::unique_ptr<DIR, int (*)(DIR *)> dir(opendir(path.c_str()), closedir);
+	if (!dir && path.size() > ending.size() && path.compare(path.size() - ending.size(), ending.size(), ending) == 0)
+		found.push_back(path);
+	while (const dirent *entry = dir ? readdir(dir.get()) : nullptr)
+		if (entry->d_name[0] != '.')
+			find_files(path + "/" + entry->d_name, ending, found);
+}
+
+std::string only_input(const std::string &ending, const std::string &remedy)
+{
+	std::vector<std::string> found;
+	find_files("/in", ending, found);
+	if (found.size() != 1)
+		throw std::runtime_error("expected one " + ending + " file among the inputs, but found " + std::to_string(found.size()) + "; " + remedy);
+	return found[0];
+}
+
+void answer_all()
+{
+	std::ifstream in(only_input(".jsonl", "name the requests with --split"));
+	Model model(only_input(".gguf", "name the model with --model or --input"));
+	std::ofstream out("/out/answers.jsonl");
+	for (std::string line; in;) {
+		std::vector<Request> requests;
+		for (size_t sequences = 0; sequences < sequences_at_once && std::getline(in, line);)
+			if (line.find_first_not_of(" \t\r") != std::string::npos)
+				sequences += std::max<size_t>(1, requests.emplace_back(read_request(model, line)).sequences.size());
+		compute(model, requests);
+		for (const Request &request : requests)
+			out << write_answer(model, request) << '\n';
+	}
+	if (in.bad() || !out.flush())
+		throw std::runtime_error("the requests cannot be read, or the answers cannot be written");
+}
+
+} // namespace
+
+int main(int argc, char ** /*argv*/)
+{
+	try {
+		if (argc > 1)
+			throw std::runtime_error("there are no arguments; put parameters into the requests");
+		answer_all();
+	} catch (const std::exception &e) {
+		std::fprintf(stderr, "llama.wasm: %s\n", e.what());
+		return 1;
+	}
+}

@@ -1,0 +1,51 @@
+#include "schema.h"
+
+#include <algorithm>
+#include <stdexcept>
+
+#include "json-schema-to-grammar.h"
+
+namespace {
+
+using json = common_json;
+
+bool is_one_of(const std::string &word, std::initializer_list<const char *> words) { return std::find(words.begin(), words.end(), word) != words.end(); }
+
+bool is_enforced(const json &schema, const std::string &key)
+{
+	const json &value = schema.at(key);
+	if (is_one_of(key, {"minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"}))
+		return schema.contains("type") && schema.at("type").dump().find("integer") != std::string::npos;
+	if (key == "format")
+		return value.is_string() && is_one_of(value.get<std::string>(), {"date", "time", "date-time", "uuid"});
+	if (key == "pattern") // upstream falls back to the rule for any string
+		return json_schema_to_grammar(json{{"type", "string"}, {"pattern", value}}).find("string ::=") == std::string::npos;
+	if (key == "required")
+		return std::all_of(value.begin(), value.end(), [&](const json &name) { return schema.contains("properties") && schema.at("properties").contains(name); });
+	return is_one_of(key, {"type", "enum", "const", "$ref", "minLength", "maxLength", "minItems", "maxItems", //
+			       "title", "description", "default", "examples", "$schema", "$id", "$comment"});      // these only annotate
+}
+
+void check(const json &schema)
+{
+	if (!schema.is_object())
+		return;
+	for (const auto &[key, value] : schema.items()) {
+		bool has_several = is_one_of(key, {"properties", "$defs", "definitions", "anyOf", "oneOf", "allOf", "prefixItems"});
+		if (has_several || (key == "items" && value.is_array()))
+			std::for_each(value.begin(), value.end(), check);
+		else if (key == "items" || key == "additionalProperties")
+			check(value);
+		else if (!is_enforced(schema, key))
+			throw std::runtime_error("the schema's \"" + key + "\": " + value.dump_safe() + " cannot be enforced; remove or simplify it");
+	}
+}
+
+} // namespace
+
+std::string grammar_of(const json &schema)
+{
+	std::string grammar = json_schema_to_grammar(schema); // first, since it refuses malformed schemas
+	check(schema);
+	return grammar;
+}
