@@ -21,6 +21,8 @@ import (
 // maxInputEntries limits how many entries of an input directory are examined.
 const maxInputEntries = 4 * task.MaxArchiveFiles
 
+var errNoFiles = errors.New("it has no files to include")
+
 // inputFiles reads a list of inputs, and replaces each directory with the files in it, up to limit files in all.
 func (r *yamlReader) inputFiles(key string, n *yaml.Node, f *JobFile, limit int) (all []InputFile) {
 	named := r.inputs(key, n)
@@ -32,6 +34,9 @@ func (r *yamlReader) inputFiles(key string, n *yaml.Node, f *JobFile, limit int)
 		at, files := fmt.Sprintf("%s[%d]", key, i), []InputFile{in}
 		if in.File != "" && fsutil.IsDir(f.local(in.File)) {
 			found, notes, err := f.filesUnder(in, known, len(all), limit)
+			if errors.Is(err, errNoFiles) {
+				err = fmt.Errorf("%w; if the program writes there, name it with --mkdir, or under mkdir in a job file", err)
+			}
 			if err != nil {
 				r.Fail(n.Content[i], "%s: the directory %s cannot be used: %v", at, clip(in.File), err)
 				continue
@@ -114,7 +119,7 @@ func (f *JobFile) filesUnder(dir InputFile, known map[InputFile]bool, used, limi
 	}
 	err = fs.WalkDir(os.DirFS(root), ".", visit)
 	if err == nil && empty {
-		err = errors.New("it has no files to include; if the program writes there, name it with --mkdir, or under mkdir in a job file")
+		err = errNoFiles
 	}
 	return files, notes, err
 }

@@ -9,6 +9,6 @@
 //
 // # How it is tested
 //
-// The tests here use a hub on loopback, as does models.txt in cmd/sheaf. The long check environments:models runs the
-// libraries' quick starts with real models.
+// The tests here use a hub on loopback, and models.txt in cmd/sheaf uses a prepared cache. The long check
+// environments:models runs the libraries' quick starts with real models.
 package models

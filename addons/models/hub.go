@@ -112,7 +112,7 @@ func (s *Store) get(ctx context.Context, path string, progress func(n int), read
 	}
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
-		return fmt.Errorf("cannot reach the hub: %w", errors.Unwrap(err)) // the outer error may have a signed URL
+		return fmt.Errorf("cannot reach the hub: %w; check your connection, and HF_ENDPOINT if it is set", errors.Unwrap(err)) // the outer error may have a signed URL
 	}
 	defer response.Body.Close()
 	switch response.StatusCode {
