@@ -25,40 +25,18 @@ func (r *Request) unpack(inputs []wasi.Input) ([]wasi.Input, error) {
 	if i < 0 {
 		return inputs, nil
 	}
-	archive, hidden := inputs[i], r.inputPaths()
-	files, err := inputarchive.ReadIndex(&awaitingReader{Input: archive}, int64(len(archive.Content)))
+	archive, hidden := inputs[i].Reader(), r.inputPaths()
+	files, err := inputarchive.ReadIndex(archive, archive.Size())
 	if err != nil {
 		return nil, badRequest("%v", err)
 	}
 	inputs = slices.Delete(inputs, i, i+1)
 	for _, f := range files {
-		in := wasi.Input{Path: f.Path, Content: archive.Content[f.Offset:][:f.Size]}
-		if archive.Await != nil {
-			in.Await = func(from, to uint64) { archive.Await(uint64(f.Offset)+from, uint64(f.Offset)+to) }
-		}
 		if !hidden[f.Path] {
-			inputs = append(inputs, in)
+			inputs = append(inputs, wasi.Input{Path: f.Path, Lazy: io.NewSectionReader(archive, f.Offset, f.Size)})
 		}
 	}
 	return inputs, nil
 }
 
 func (r *Request) isArchive(path string) bool { return path != "" && path == r.Setup.OrZero().Archive }
-
-// awaitingReader reads an input from its start, and waits for pieces that have not arrived.
-type awaitingReader struct {
-	wasi.Input
-	offset int
-}
-
-func (r *awaitingReader) Read(b []byte) (int, error) {
-	from, to := r.offset, min(r.offset+len(b), len(r.Content))
-	if from == len(r.Content) {
-		return 0, io.EOF
-	}
-	if r.Await != nil && to > from {
-		r.Await(uint64(from), uint64(to))
-	}
-	r.offset = to
-	return copy(b, r.Content[from:to]), nil
-}

@@ -20,15 +20,15 @@ import (
 // feed gives a child the pieces of inputs that it reads. One goroutine reads what it asks for, another serves.
 type feed struct {
 	inputs []InputFile
-	asked  [][]bool  // by input and piece
+	asked  [][]uint8 // how often, by input and piece
 	needs  chan need // asked for and not begun
 }
 
 func newFeed(inputs []InputFile) *feed {
-	f := &feed{inputs: inputs, asked: make([][]bool, len(inputs)), needs: make(chan need, 1)}
+	f := &feed{inputs: inputs, asked: make([][]uint8, len(inputs)), needs: make(chan need, 1)}
 	for i, in := range inputs {
 		if in.pieced() {
-			f.asked[i] = make([]bool, task.Pieces(in.Size))
+			f.asked[i] = make([]uint8, task.Pieces(in.Size))
 		}
 	}
 	return f
@@ -37,10 +37,10 @@ func newFeed(inputs []InputFile) *feed {
 // ask takes what the child asks for, and refuses what no honest child does: while it waits its time stands still, so
 // there must be an end.
 func (f *feed) ask(n need) error {
-	if f.asked[n.input][n.piece] {
-		return fmt.Errorf("piece %d of input %d was requested twice", n.piece, n.input)
+	if f.asked[n.input][n.piece] == 2 {
+		return fmt.Errorf("piece %d of input %d was requested three times", n.piece, n.input)
 	}
-	f.asked[n.input][n.piece] = true
+	f.asked[n.input][n.piece]++
 	select {
 	case f.needs <- n:
 		return nil
@@ -122,26 +122,12 @@ type supply struct {
 	arrived chan struct{} // it lies there
 	stdin   io.Reader
 	buffer  []byte
-	code    []byte // the answer to the last frameUnit
+	code    []byte    // the answer to the last frameUnit
+	recent  []*[]byte // the pieces that may be dropped, oldest first
 }
 
 func newSupply(r *replies) *supply {
 	return &supply{replies: r, wanted: make(chan []byte, 1), arrived: make(chan struct{}, 1)}
-}
-
-// await returns the wasi.Input's Await of an input whose content is empty at first. The program's goroutine calls it.
-func (s *supply) await(input int, f *InputFile, content []byte) func(from, to uint64) {
-	has := make([]bool, task.Pieces(f.Size))
-	return func(from, to uint64) {
-		for n := int64(from / task.PieceSize); n <= int64((to-1)/task.PieceSize); n++ {
-			if has[n] {
-				continue
-			}
-			at, size := f.piece(n)
-			s.get(need{input, n}, content[at:][:size])
-			has[n] = true
-		}
-	}
 }
 
 // get asks for a piece and returns once it lies in place, which is as long.

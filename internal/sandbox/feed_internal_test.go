@@ -9,7 +9,7 @@ import (
 )
 
 // A child may have one piece on its way and ask for one more, and for none
-// twice: nothing else makes its parent wait for ever.
+// three times: nothing else makes its parent wait for ever.
 func TestAChildThatAsksForTooMuch(t *testing.T) {
 	f := newFeed([]InputFile{{Path: "a", Size: 5 * task.PieceSize, inPieces: true}})
 	if err := f.ask(need{0, 3}); err != nil {
@@ -19,8 +19,12 @@ func TestAChildThatAsksForTooMuch(t *testing.T) {
 		t.Error("two pieces are on their way")
 	}
 	<-f.needs
+	if err := f.ask(need{0, 3}); err != nil {
+		t.Error(err)
+	}
+	<-f.needs
 	if f.ask(need{0, 3}) == nil {
-		t.Error("a piece may be asked for again")
+		t.Error("a piece may be asked for a third time")
 	}
 	if err := f.ask(need{0, 0}); err != nil {
 		t.Error(err)

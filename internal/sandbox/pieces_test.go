@@ -69,6 +69,29 @@ func TestPieces(t *testing.T) {
 	}
 }
 
+func TestAPieceStaysOnlyIfItIsNeededAgain(t *testing.T) {
+	const count = 40
+	content := bytes.Repeat([]byte("an odd length"), count*task.PieceSize/13)
+	args := []string{"/in/large", "all", "1048574", "40000000", "all", "all"}
+	whole := placesRequest(t, args...)
+	whole.Inputs = append(whole.Inputs, file("large", string(content)))
+	onEach(t, "in pieces", func(t *testing.T, r sandbox.Runner) {
+		var asked, wanted []int64
+		for n := range int64(count) {
+			wanted = append(wanted, n)
+		}
+		wanted = append(wanted, wanted[:8]...) // the other 32 were still there
+		q := placesRequest(t, args...)
+		q.Inputs = append(q.Inputs, inPieces("large", content, &asked))
+		if got, want := run(t, r, q), run(t, r, whole); !reflect.DeepEqual(got, want) || got.Exit != 0 {
+			t.Errorf("got %+v\nwant %+v", got, want)
+		}
+		if !reflect.DeepEqual(asked, wanted) {
+			t.Errorf("pieces %v came, want %v", asked, wanted)
+		}
+	})
+}
+
 // What a program waits for its input counts against no limit of its own, and
 // the process goes on giving signs of life.
 func TestWaitingForAPieceIsNotTheProgramsTime(t *testing.T) {

@@ -110,8 +110,8 @@ type InputFile struct {
 
 	// Piece takes the place of Content. It fills b with piece n, from n·task.PieceSize on, when the program first reads
 	// of it. The program and its limit on time stand still meanwhile, so it may wait for a network. Calls come one at a
-	// time, once for each piece (again only where Run begins again), and never after Run has
-	// returned. It must return when ctx ends. Its error ends the attempt as ErrInput.
+	// time, at most twice for each piece unless Run begins again, and never after Run has returned.
+	// It must return when ctx ends. Its error ends the attempt as ErrInput.
 	Piece func(ctx context.Context, n int64, b []byte) error
 
 	// File is the absolute path of a file with exactly this content, if StaysOnDisk. The program then reads that file
@@ -255,7 +255,7 @@ func (r *Request) config(contents [][]byte, pieces *supply, s shape, weights was
 	for i := range r.Inputs {
 		in := wasi.Input{Path: r.Inputs[i].Path, Content: contents[i]}
 		if r.Inputs[i].pieced() {
-			in.Await = pieces.await(i, &r.Inputs[i], contents[i])
+			in.Lazy = pieces.reader(i, &r.Inputs[i])
 		}
 		c.Inputs = append(c.Inputs, in)
 	}

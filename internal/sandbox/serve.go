@@ -170,8 +170,8 @@ func (s *session) readData() (contents [][]byte, state []byte, err error) {
 	}
 	contents = make([][]byte, len(s.Inputs))
 	for i := 0; i < len(contents) && err == nil; i++ {
-		contents[i] = make([]byte, s.Inputs[i].Size) // pages that are never touched use no memory
 		if !s.Inputs[i].pieced() {
+			contents[i] = make([]byte, s.Inputs[i].Size)
 			_, err = io.ReadFull(s.stdin, contents[i])
 		}
 	}

@@ -317,8 +317,12 @@ func counting(q sandbox.Request) (counted sandbox.Request, fetched func() int64)
 			n.Add(in.Size)
 			continue
 		}
+		seen := map[int64]bool{}
 		q.Inputs[i].Piece = func(ctx context.Context, k int64, b []byte) error {
-			n.Add(int64(len(b)))
+			if !seen[k] {
+				seen[k] = true
+				n.Add(int64(len(b)))
+			}
 			return in.Piece(ctx, k, b)
 		}
 	}

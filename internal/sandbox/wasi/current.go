@@ -107,10 +107,11 @@ func (s *System) coverFile(at place, empty bool) (*node, error) {
 	if err := s.grow(n.quota, &n.body, input.size, input.size); err != nil {
 		return nil, err
 	}
-	if input.await != nil && input.size > 0 {
-		input.await(0, input.size)
+	buffer := s.spare.get(chunkSize)
+	defer s.spare.put(buffer)
+	for at := uint64(0); at < input.size; at += chunkSize {
+		n.body.writeAt(buffer[:input.readAt(buffer, at)], at, &s.spare)
 	}
-	n.body.writeAt(input.fixed, 0, &s.spare)
 	return n, nil
 }
 

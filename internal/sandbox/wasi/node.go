@@ -144,7 +144,8 @@ func (n *node) addInput(in Input, entries *int) error {
 		return fmt.Errorf("%w: more than %d files and directories", ErrBadInput, maxInputEntries)
 	}
 	file := newFile(name, n)
-	file.body = body{fixed: in.Content, await: in.Await, size: uint64(len(in.Content))}
+	content := in.Reader()
+	file.body = body{fixed: content, size: uint64(content.Size())}
 	n.link(file, name)
 	return nil
 }
@@ -166,9 +167,8 @@ const chunkSize = 64 << 10
 
 // body is the content of a file or stream. What was never written reads as zeros and takes no memory.
 type body struct {
-	fixed  []byte                // of an input: all of it
-	await  func(from, to uint64) // of an input whose bytes come as they are read
-	chunks [][]byte              // chunk i begins at i·chunkSize and has at most chunkSize bytes
+	fixed  io.ReaderAt // of an input
+	chunks [][]byte    // chunk i begins at i·chunkSize and has at most chunkSize bytes
 	size   uint64
 }
 
@@ -200,11 +200,9 @@ func (b *body) readAt(w []byte, offset uint64) int {
 	if uint64(len(w)) > b.size-offset {
 		w = w[:b.size-offset]
 	}
-	if b.await != nil && len(w) > 0 {
-		b.await(offset, offset+uint64(len(w)))
-	}
 	if b.fixed != nil {
-		return copy(w, b.fixed[offset:])
+		n, _ := b.fixed.ReadAt(w, int64(offset)) // see Input
+		return n
 	}
 	for done := 0; done < len(w); {
 		i, at := split(offset + uint64(done))

@@ -13,6 +13,7 @@
 package wasi
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -35,8 +36,16 @@ type Input struct {
 	Path    string
 	Content []byte // not copied, never written to
 
-	// Await is called before the bytes from ≤ i < to of Content are read, and returns when they are there.
-	Await func(from, to uint64)
+	// Lazy takes the place of Content for an input whose bytes come as they are read. A read may wait, but must not fail.
+	Lazy *io.SectionReader
+}
+
+// Reader returns the input's bytes, wherever they are.
+func (in Input) Reader() *io.SectionReader {
+	if in.Lazy != nil {
+		return in.Lazy
+	}
+	return io.NewSectionReader(bytes.NewReader(in.Content), 0, int64(len(in.Content)))
 }
 
 // Config is everything that a program can observe.
