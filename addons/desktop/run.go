@@ -36,7 +36,7 @@ type RunCommand struct {
 	Account     string    `help:"File with your account's key, created if necessary. Use the same one on all your machines. Default: ${default}." default:"${accountFile}" type:"path" placeholder:"FILE"`
 	Data        string    `help:"Directory for the client's data. Default: ${dataHome}/client, or a separate directory with --referee-for." type:"path" placeholder:"DIR"`
 	Cores       int       `help:"How many tasks run at once. Initially half the number of CPUs." default:"0" placeholder:"N" group:"Resources:"`
-	Memory      *cli.Size `help:"How much memory a task may use, in MiB or with a unit, such as 2GiB. Initially 1 GiB." placeholder:"SIZE" group:"Resources:"`
+	Memory      *cli.Size `help:"How much memory a task may use, in MiB or with a unit, such as 2GiB. Initially a third of the machine's, from 1 to 4 GiB." placeholder:"SIZE" group:"Resources:"`
 	GPU         bool      `name:"gpu" help:"Let tasks multiply matrices on the GPU, as with: sheaf client set gpu=yes. Linux only." group:"Resources:"`
 	Name        string    `help:"Public name of this machine, and of the account if it is new. Default: a generated name." placeholder:"NAME"`
 	Trail       string    `help:"Write each accepted report to this file, as a line of JSON." type:"path" placeholder:"FILE" group:"Debugging:" rare:""`

@@ -95,7 +95,7 @@ func (c *RunCommand) ownRules(m *plan.Machine) (plan.Rules, error) {
 	switch {
 	case rules.Missing(err):
 		r = unconditional
-		r.Cores = max(1, m.Cores/2)
+		r.Cores, r.Memory = max(1, m.Cores/2), m.UsualOffer()
 		if c.Cores == 0 && c.RefereeFor == "" {
 			r = settings.Usual(m)
 		}

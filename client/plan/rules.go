@@ -256,6 +256,13 @@ type Machine struct {
 	Shared Shared // what other clusters have of its cores; the zero value: nothing
 }
 
+// UsualOffer returns the memory that one task may use unless the owner chooses otherwise. That is a third of the whole
+// machine's, of which Memory is three quarters, but at least UsualMemory, and no more than WebAssembly can address.
+func (m *Machine) UsualOffer() uint64 {
+	const step = 256 << 20
+	return min(max(m.Memory/9*4/step*step, UsualMemory), task.MaxMemory)
+}
+
 // Offers is how many bytes of memory one task may use: what the owner allows, and no more than there is.
 func (m *Machine) Offers(r *Rules) uint64 {
 	if m.Memory == 0 {

@@ -12,7 +12,7 @@ var Presets = []string{"quiet", "standard", "max"}
 
 // Usual are the rules of a machine whose owner has said nothing yet: the standard preset, and no project.
 func Usual(m *plan.Machine) plan.Rules {
-	r := plan.Rules{Memory: plan.UsualMemory}
+	r := plan.Rules{Memory: m.UsualOffer()}
 	_, _ = Preset(&r, "standard", m) // there is one of that name
 	return r
 }

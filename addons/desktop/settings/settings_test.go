@@ -82,3 +82,11 @@ func TestPresets(t *testing.T) {
 		}
 	}
 }
+
+func TestUsualMemoryFollowsTheMachine(t *testing.T) {
+	for machine, want := range map[uint64]uint64{0: 1024, 2000: 1024, 3900: 1280, 7800: 2560, 64000: 4096} {
+		if got := settings.Usual(&plan.Machine{Cores: 4, Memory: machine << 20 / 4 * 3}).Memory >> 20; got != want {
+			t.Errorf("a machine with %d MiB offers %d, want %d", machine, got, want)
+		}
+	}
+}
