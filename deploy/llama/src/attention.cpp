@@ -49,15 +49,17 @@ void extend(Run &run, const ggml_tensor *mask, size_t tokens)
 	}
 }
 
-// gather returns one head's keys or values in the run's cells.
-float *gather(const ggml_tensor *node, const ggml_tensor *cache, const Run &run, size_t head, std::vector<float> &buffer)
+// gather returns the keys or values in the run's cells, one head after another. It reads each cell's heads together,
+// because the cache is far larger than the processor's.
+const float *gather(const ggml_tensor *node, const ggml_tensor *cache, const Run &run, std::vector<float> &buffer)
 {
 	const ggml_tensor *places = node->src[5];
-	size_t size = cache->ne[0], stream = run.stream / (node->src[0]->ne[3] / cache->ne[3]);
-	float *rows = room(buffer, run.cells.size() * size);
-	for (size_t c = 0; c < run.cells.size(); c++) {
+	size_t size = cache->ne[0], heads = cache->ne[2], cells = run.cells.size(), stream = run.stream / (node->src[0]->ne[3] / cache->ne[3]);
+	float *rows = room(buffer, heads * cells * size);
+	for (size_t c = 0; c < cells; c++) {
 		size_t place = places != nullptr ? std::max(0, row<const int32_t>(places, run.stream)[run.cells[c]]) : run.cells[c];
-		widen(row<void>(cache, place, head, stream), rows + c * size, size);
+		for (size_t head = 0; head < heads; head++)
+			widen(row<void>(cache, place, head, stream), rows + (head * cells + c) * size, size);
 	}
 	return rows;
 }
@@ -97,9 +99,9 @@ floats soften(float *scores, size_t cells, size_t stride)
 	return sum;
 }
 
-void attend_head(const ggml_tensor *node, const Run &run, Queries queries, size_t head, const float *bias)
+void attend_head(const ggml_tensor *node, const Run &run, Queries queries, size_t head, const float *bias, const float *keys, const float *values)
 {
-	static std::vector<float> gathered, columns, score_room, weight_room, mixed, sum_room;
+	static std::vector<float> columns, score_room, weight_room, mixed, sum_room;
 	const ggml_tensor *q = node->src[0], *k = node->src[1], *v = node->src[2];
 	size_t cells = run.cells.size(), padded = whole_lanes(cells), key_size = k->ne[0], value_size = v->ne[0], width = queries.width;
 	float scale = 0;
@@ -123,7 +125,7 @@ void attend_head(const ggml_tensor *node, const Run &run, Queries queries, size_
 	// The bias is added last, since a sum that starts from it would be rounded differently.
 	float *scores = room(score_room, padded * width);
 	std::memset(scores, 0, cells * width * sizeof *scores);
-	GGML_ASSERT(sheaf_matmul_f32(cells, width, key_size, gather(node, k, run, head, gathered), key_size, query_columns, width, scores, width) == 0);
+	GGML_ASSERT(sheaf_matmul_f32(cells, width, key_size, keys + head * cells * key_size, key_size, query_columns, width, scores, width) == 0);
 	for (size_t i = 0; i < cells * width; i += lanes)
 		store(scores + i, load(scores + i) + load(bias + i));
 
@@ -135,7 +137,7 @@ void attend_head(const ggml_tensor *node, const Run &run, Queries queries, size_
 
 	float *out = room(mixed, queries.count * value_size);
 	std::memset(out, 0, queries.count * value_size * sizeof *out);
-	GGML_ASSERT(sheaf_matmul_f32(queries.count, value_size, cells, weights, padded, gather(node, v, run, head, gathered), value_size, out, value_size) == 0);
+	GGML_ASSERT(sheaf_matmul_f32(queries.count, value_size, cells, weights, padded, values + head * cells * value_size, value_size, out, value_size) == 0);
 	for (size_t j = 0; j < queries.count; j++) {
 		float *to = row<float>(node, head * queries.heads + j % queries.heads, run.first + j / queries.heads, run.stream);
 		floats factor = splat(sums[j] > 0 ? 1 / sums[j] : 0);
@@ -154,14 +156,15 @@ bool attend(ggml_tensor *node)
 	    k->ne[2] != v->ne[2] || k->ne[0] % lanes != 0 || v->ne[0] % lanes != 0)
 		return false;
 	static Run run;
+	static std::vector<float> key_room, value_room;
 	size_t tokens = q->ne[1], heads = q->ne[2] / k->ne[2];
 	for (run.stream = 0; run.stream < static_cast<size_t>(q->ne[3]); run.stream++)
 		for (run.first = 0; run.first < tokens; run.first += run.tokens) {
 			extend(run, mask, tokens);
 			Queries queries{heads, run.tokens * heads, whole_lanes(run.tokens * heads)};
-			const float *bias = bias_of(mask, run, queries);
+			const float *bias = bias_of(mask, run, queries), *keys = gather(node, k, run, key_room), *values = gather(node, v, run, value_room);
 			for (int64_t head = 0; head < k->ne[2]; head++)
-				attend_head(node, run, queries, head, bias);
+				attend_head(node, run, queries, head, bias, keys, values);
 		}
 	return true;
 }

@@ -42,11 +42,37 @@ template <floats (*function)(floats)> bool activate(ggml_tensor *node)
 	return true;
 }
 
+floats sum(floats a, floats b) { return a + b; }
+floats product(floats a, floats b) { return a * b; }
+
+// combine is here because the compiler does not vectorize ggml's loops. The second source may be a single row.
+template <floats (*function)(floats, floats)> bool combine(ggml_tensor *node)
+{
+	const ggml_tensor *a = node->src[0], *b = node->src[1];
+	auto is_plain = [](const ggml_tensor *t) { return t->type == GGML_TYPE_F32 && ggml_is_contiguous(t); };
+	size_t n = node->ne[0], rows = ggml_nrows(node);
+	bool repeats = ggml_nrows(b) == 1 && b->ne[0] == a->ne[0];
+	if (!is_plain(a) || !is_plain(b) || !is_plain(node) || n % lanes != 0 || (!repeats && !ggml_are_same_shape(a, b)))
+		return false;
+	for (size_t t = 0; t < rows; t++) {
+		const float *x = row<float>(a, 0) + t * n, *y = row<float>(b, 0) + (repeats ? 0 : t * n);
+		float *out = row<float>(node, 0) + t * n;
+#pragma clang loop unroll_count(4)
+		for (size_t i = 0; i < n; i += lanes)
+			store(out + i, function(load(x + i), load(y + i)));
+	}
+	return true;
+}
+
 bool compute(ggml_tensor *node)
 {
 	switch (node->op) {
 	case GGML_OP_MUL_MAT:
 		return multiply(node);
+	case GGML_OP_ADD:
+		return combine<sum>(node);
+	case GGML_OP_MUL:
+		return combine<product>(node);
 	case GGML_OP_GET_ROWS:
 		return get_rows(node);
 	case GGML_OP_FLASH_ATTN_EXT:

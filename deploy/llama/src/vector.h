@@ -43,6 +43,7 @@ inline floats exponential(floats x)
 // widen converts finite half-precision numbers. n is a multiple of lanes.
 inline void widen(const void *halves, float *to, size_t n)
 {
+#pragma clang loop unroll_count(4)
 	for (size_t i = 0; i < n; i += lanes) {
 		auto bits = (integers)wasm_i32x4_load16x4(static_cast<const uint16_t *>(halves) + i) << 13;
 		store(to + i, (floats)(bits & static_cast<int32_t>(0x8fffe000)) * 0x1p112F);
