@@ -12,7 +12,7 @@
 #
 # It tries the tracked files as they are now, with a browser client built from them. It builds for this machine unless
 # PLATFORMS names others, and installs nothing outside a temporary directory. DIST names a directory to keep the release in.
-# The large Python runtimes are placeholders here; `.ci/run science` installs the real ones.
+# The large Python runtimes and llama.wasm are placeholders here; `.ci/run science llama` tests the real ones.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [[ $* =~ ^((wheel|git|go|tarball|package|demo|stale) ?)+$ ]] || { echo "usage: $0 wheel|git|go|tarball|package|demo|stale ..." >&2 && exit 2; }
@@ -89,17 +89,22 @@ by_wheel() {
   local venv=$work/home/venv file
   [ ! -e "$venv/share/sheaf/python-data.wasm" ] || fail "a large runtime was installed without the extra"
   "$venv/bin/pip" install --no-index --no-cache-dir --find-links "$dist" 'sheafgrid[science]'
-  for file in "${large[@]}"; do cmp "$work/$file" "$venv/share/sheaf/$file"; done
+  for file in "${large[@]}" llama.wasm; do cmp "$work/$file" "$venv/share/sheaf/$file"; done
   "${outside[@]}" "$venv/bin/sheaf" licenses | grep 'placeholder for python' || fail "sheaf does not find the large runtimes"
 }
 
 large=(python-data.wasm python-science.wasm python-science-licenses.txt)
 
-# stage_placeholders stands in for the start of `.ci/run science`, in the copy of the source.
+# stage_placeholders stands in for the start of `.ci/run science llama`, in the copy of the source.
 stage_placeholders() {
   local file
-  for file in "${large[@]}"; do echo "placeholder for $file" >"$work/$file"; done
-  deploy/tested-runtimes.sh stage "$work"
+  for file in "${large[@]}" llama.wasm; do echo "placeholder for $file" >"$work/$file"; done
+  for_runtimes stage "$work"
+}
+
+for_runtimes() {
+  deploy/tested-runtimes.sh science "$@"
+  deploy/tested-runtimes.sh llama "$@"
 }
 
 # refused WHAT MESSAGE: no release can be made now.
@@ -113,8 +118,8 @@ approve_placeholders() {
   local file
   stage_placeholders
   refused "untested runtimes" '.ci/run --fresh'
-  deploy/tested-runtimes.sh approve
-  for file in README.md "$(deploy/tested-runtimes.sh path)/python-data.wasm"; do
+  for_runtimes approve
+  for file in README.md "$(deploy/tested-runtimes.sh science path)/python-data.wasm" "$(deploy/tested-runtimes.sh llama path)/llama.wasm"; do
     echo >>"$file"
     refused "a changed $file" '.ci/run --fresh'
     truncate --size -1 "$file"
@@ -154,7 +159,7 @@ by_stale() {
   for file in addons/site/tab/built/wasm_exec.js internal/licenses/go.txt; do
     echo >>"$file"
     stage_placeholders
-    deploy/tested-runtimes.sh approve
+    for_runtimes approve
     refused "a changed $file" 'is stale'
     git checkout --quiet "$file"
   done

@@ -5,7 +5,7 @@
 # Homebrew. The same commit and Debian packages give the same programs.
 #
 #   go run ./deploy/release -new-key release.key           once; keep the file to yourself
-#   .ci/run --fresh all                                    also builds and tests the large Python runtimes
+#   .ci/run --fresh all                                    also builds and tests the large Python runtimes and llama.wasm
 #   deploy/release.sh 0.4.0 release.key https://releases.example/sheaf
 #
 # What is in dist/ then belongs at that address. Programs trust the key that they were released
@@ -46,7 +46,8 @@ if [ -e "$out" ] && [ -n "$(ls -A "$out")" ]; then
   echo "$out is not empty: a release is made anew, as a whole" >&2
   exit 1
 fi
-science=$(deploy/tested-runtimes.sh path)
+science=$(deploy/tested-runtimes.sh science path)
+llama=$(deploy/tested-runtimes.sh llama path)
 deploy/check-go.sh
 deploy/check-embedded.sh
 mkdir -p "$out"
@@ -61,6 +62,7 @@ trusted=${RELEASE_KEY:-}
 GOBIN="$work" go install -trimpath "$nfpm"
 python=$out/python.wasm licenses=$out/python-licenses.txt notices=$out/sheaf-licenses.txt
 deploy/python/build.sh "$python"
+install -m 644 "$llama/llama.wasm" "$out" # of the packages, only the wheels include it
 cat internal/licenses/*.txt >"$notices"
 
 # pack ARGUMENTS...: tar, with the same bytes each time.

@@ -71,7 +71,6 @@ programs=
 	build means/means.wasm -Oz $guest means/means.c means/sums.c
 	build factors/factor.wasm -O3 $guest factors/factor.c factors/range.c
 	build factors/verify.wasm -O3 $guest factors/verify.c factors/range.c
-	build language/language.wasm -O3 -mbulk-memory -ftls-model=local-exec guest/file.c guest/text.c language/src/*.c
 	build federated/train.wasm $mnist federated/train.c federated/network.c
 	build federated/average.wasm $mnist federated/average.c federated/network.c
 	build evolution/compete.wasm $mnist evolution/compete.c evolution/network.c

@@ -16,13 +16,17 @@ var PythonApps = [...]string{PythonApp, PythonApp + "-data", PythonApp + "-scien
 // program that does nothing, and has the text in a custom section named "licenses".
 var PythonLicenseApps = [...]string{PythonApp + "-licenses", PythonApp + "-science-licenses"}
 
+// LlamaApp is like PythonApp, for the runtime that answers requests with a language model.
+const LlamaApp = "cluster-llama"
+
 // PythonView is GET /v1/python.
 type PythonView struct {
 	Program task.Digest `json:"program,omitzero"` // a public blob; missing where the operator has published none
 
-	// The large runtimes, in the same way.
+	// The large runtimes and llama.wasm, in the same way.
 	Data    task.Digest `json:"data,omitzero"`
 	Science task.Digest `json:"science,omitzero"`
+	Llama   task.Digest `json:"llama,omitzero"`
 
 	// The runtimes' license notices, each in the custom section "licenses" of a WebAssembly module.
 	Licenses        task.Digest `json:"licenses,omitzero"`

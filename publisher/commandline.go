@@ -56,6 +56,9 @@ func (c CommandLine) JobFile(dir string) (*JobFile, error) {
 // JobFileContext is like JobFile. The context ends the reading of a script, which may download the Python runtime.
 func (c CommandLine) JobFileContext(ctx context.Context, dir string) (*JobFile, error) {
 	f := &JobFile{Path: commandLine, Dir: dir}
+	if software.IsRequests(c.Program) {
+		c.Split = cmp.Or(c.Split, c.Program)
+	}
 	described := software.Job{Reporter: reporter{f}, Dir: dir, Packages: c.Packages, Python: c.Python, Memo: software.Memo{}}
 	described.Main = software.Program{Name: cmp.Or(c.Program, f.findModule(c.Module)), Module: c.Module}
 	if c.Module == "" {

@@ -85,7 +85,11 @@ func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	f.Mkdir = r.Texts("mkdir", k["mkdir"], "[results, logs]")
 	f.noDirs = k["mkdir"] != nil && len(f.Mkdir) == 0
 	r.step(k, f)
-	f.Split = r.split(k["split"], f)
+	if software.IsRequests(f.Program) {
+		f.Split = r.requests(k, f)
+	} else {
+		f.Split = r.split(k["split"], f)
+	}
 	r.inputColumns(k["inputs"], f)
 	f.Inputs = r.inputFiles("inputs", k["inputs"], f, task.MaxArchiveFiles)
 	f.ChunkSize = r.chunkSize(k["chunksize"], f)
@@ -149,6 +153,9 @@ func appName(program string) string {
 	if cpython.IsScript(program) {
 		return pythonApp
 	}
+	if software.IsRequests(program) {
+		return llamaApp
+	}
 	if software.Interpreter(program) != "" {
 		return environmentApp
 	}
@@ -197,7 +204,7 @@ func (r *yamlReader) python(k map[string]*yaml.Node, f *JobFile) {
 	f.Packages = r.Texts("packages", k["packages"], "[./mylib, sympy]")
 	f.Runtime = r.file("runtime", k["runtime"], cpython.RuntimeName)
 	for _, key := range []string{"packages", "runtime"} {
-		if k[key] != nil && (f.Program != "" || f.Requirements.Given()) && len(f.job().RuntimeScripts()) == 0 {
+		if k[key] != nil && (key != "runtime" || !software.IsRequests(f.Program)) && (f.Program != "" || f.Requirements.Given()) && len(f.job().RuntimeScripts()) == 0 {
 			r.Fail(k[key], "%s: this key applies only to Python, but none of the job's programs is a .py file", key)
 		}
 	}

@@ -25,6 +25,10 @@ type Trial struct {
 	Work    uint64
 	Outputs task.OutputList
 	Lost    bool // the task ended before its last call did; without calls, it failed
+
+	// These are set only for a task without calls.
+	Memory     uint64 // the most that it had, in bytes
+	Diagnostic string // the start of its standard error
 }
 
 // TryTask runs the only task of a plan on this machine.

@@ -44,6 +44,10 @@ func (pl *planner) chooseSoftware(ctx context.Context) (err error) {
 	if pl.models.Env != nil {
 		pl.Env = MergeEnv(pl.models.Env, pl.Env)
 	}
+	if pl.models.Engine != "" {
+		pl.Program, pl.Runtime = pl.models.Engine, ""
+		pl.allowForLibraries(&pl.Limits, "limits", pl.ChosenLimits)
+	}
 	pl.environment, err = scriptsOf(pl.job()).BuildEnvironment(ctx, pl.tryWebAssembly)
 	if err != nil {
 		return err

@@ -78,18 +78,7 @@ func (pl *planner) measure(ctx context.Context, p *Plan, most uint64, sample sam
 	if tell := pl.Environments.Progress; tell != nil {
 		tell("Measuring the program on samples of "+pl.whole.name, 0, 0)
 	}
-	try := func(n uint64) (Trial, error) {
-		trial := *p
-		trial.Blobs = slices.Clip(p.Blobs)
-		in, err := sample(&trial, n)
-		spec := &trial.Spec
-		spec.Inputs, spec.Split = append(slices.Clip(spec.Inputs), in), task.Split{Kind: task.SplitRange, Range: task.Range{To: 1, Step: 1}}
-		if err != nil || spec.Validate() != nil { // the job's own validation says why
-			return Trial{Lost: true}, err
-		}
-		return pl.try(ctx, &trial)
-	}
-	one, err := try(1)
+	one, err := pl.trySample(ctx, p, sample, 1)
 	if err != nil || one.Lost {
 		return cost{}, err
 	}
@@ -99,7 +88,7 @@ func (pl *planner) measure(ctx context.Context, p *Plan, most uint64, sample sam
 	}
 	c := cost{start: first / 2, item: first / 2, output: float64(one.Outputs.Size())} // in case the next trial fails
 	for n := min(most, 16, max(2, uint64(secondTrial/first))); ; n = min(most, max(2*n, uint64(first/c.item))) {
-		many, err := try(n)
+		many, err := pl.trySample(ctx, p, sample, n)
 		if err != nil || many.Lost {
 			return c, err
 		}
@@ -109,4 +98,17 @@ func (pl *planner) measure(ctx context.Context, p *Plan, most uint64, sample sam
 			return c, nil
 		}
 	}
+}
+
+// trySample runs a task with n items.
+func (pl *planner) trySample(ctx context.Context, p *Plan, sample sampler, n uint64) (Trial, error) {
+	trial := *p
+	trial.Blobs = slices.Clip(p.Blobs)
+	in, err := sample(&trial, n)
+	spec := &trial.Spec
+	spec.Inputs, spec.Split = append(slices.Clip(spec.Inputs), in), task.Split{Kind: task.SplitRange, Range: task.Range{To: 1, Step: 1}}
+	if err != nil || spec.Validate() != nil { // the job's own validation says why
+		return Trial{Lost: true}, err
+	}
+	return pl.try(ctx, &trial)
 }

@@ -85,6 +85,11 @@ func (pl *planner) planParts(ctx context.Context, p *Plan, lines *list, count co
 	if err != nil {
 		return pl.fileError("split", pl.whole.name, err)
 	}
+	if pl.models.Engine != "" {
+		if err := pl.checkRequests(ctx, p, lines); err != nil {
+			return err
+		}
+	}
 	size, err := pl.partSize(ctx, p, sample.count, MaxLineRange/2/(1+uint64(lines.size())/max(1, sample.count)), func(trial *Plan, n uint64) (task.Input, error) {
 		return trial.memoryInput(pl.Split.Lines.Path, slices.Concat(lines.header, bytes.Join(spread(sample.lines, n), nil))), nil
 	})
@@ -161,11 +166,16 @@ type lineSample struct {
 	count uint64 // of all lines, without the header
 }
 
+// body returns the lines behind the header, as tasks get them.
+func (l *list) body(ctx context.Context) io.Reader {
+	plain := *l
+	plain.header = nil
+	return plain.reader(pace.Interruptible(ctx, io.NewSectionReader(l.file, l.begin, l.size())), listMark{})
+}
+
 // sample reads the whole list once. Whenever it has too many lines, it drops every other one.
 func (l *list) sample(ctx context.Context) (s lineSample, err error) {
-	body := *l
-	body.header = nil
-	text := bufio.NewScanner(body.reader(pace.Interruptible(ctx, io.NewSectionReader(l.file, l.begin, l.size())), listMark{}))
+	text := bufio.NewScanner(l.body(ctx))
 	text.Buffer(nil, MaxLineRange)
 	for stride, size := uint64(1), 0; text.Scan(); s.count++ {
 		if s.count%stride != 0 {

@@ -6,13 +6,14 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// DefaultWork is the limit on a program's counted instructions where nobody names one. A script needs far more for the
-// same result, and gets about the hour that a task may run.
+// DefaultWork is the limit on a program's counted instructions where nobody names one. Scripts and language models
+// need far more, and get about the hour that a task may run.
 func DefaultWork(program string) uint64 {
-	if cpython.IsScript(program) {
+	if cpython.IsScript(program) || software.IsRequests(program) {
 		return 20e12
 	}
 	return 1e12

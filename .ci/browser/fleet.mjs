@@ -1,8 +1,9 @@
 // Computes examples/analysis on one cluster with every kind of volunteer, beside a liar.
 //
-//     SHEAF_PYTHON=DIR/python.wasm node fleet.mjs SHEAF SHEAF.EXE [--only linux,windows,tab,boinc] [--browser firefox]
+//     SHEAF_PYTHON=DIR/python.wasm node fleet.mjs SHEAF SHEAF.EXE [--only linux,windows,tab,boinc] [--browser firefox] [--job FOLDER]
 //
-// DIR must contain python-science.wasm. The test needs Debian's boinc-client, and what .ci/wine.sh needs.
+// DIR must contain python-science.wasm, unless --job names another folder with a job.yaml, such as examples/language. The
+// test needs Debian's boinc-client, and what .ci/wine.sh needs.
 import { execFileSync } from "node:child_process";
 import { createHash, randomUUID } from "node:crypto";
 import { appendFileSync, cpSync, readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
@@ -12,7 +13,8 @@ import { parseArgs } from "node:util";
 import { Lab, browsers, check, cpu, freePort, resident, root, tally, until } from "./tab-lab.mjs";
 
 const { positionals: [sheaf, exe], values: flags } = parseArgs({
-  allowPositionals: true, options: { only: { type: "string", default: "linux,windows,tab,boinc" }, browser: { type: "string", default: "chromium" } },
+  allowPositionals: true,
+  options: { only: { type: "string", default: "linux,windows,tab,boinc" }, browser: { type: "string", default: "chromium" }, job: { type: "string" } },
 });
 const wine = join(root, ".ci/wine.sh"), patience = 1200;
 const mib = (bytes) => `${Math.round(bytes / 2 ** 20)} MiB`;
@@ -72,7 +74,7 @@ const kinds = {
 
 const chosen = flags.only.split(","), liars = chosen.length > 1 ? 1 : 0; // a lone volunteer could not outvote one
 if (!exe || !process.env.SHEAF_PYTHON || !chosen.every((name) => name in kinds) || !(flags.browser in browsers)) {
-  console.error(`usage: SHEAF_PYTHON=FILE node fleet.mjs SHEAF SHEAF.EXE [--only ${Object.keys(kinds)}] [--browser ${Object.keys(browsers).join("|")}]`);
+  console.error(`usage: SHEAF_PYTHON=FILE node fleet.mjs SHEAF SHEAF.EXE [--only ${Object.keys(kinds)}] [--browser ${Object.keys(browsers).join("|")}] [--job FOLDER]`);
   process.exit(2);
 }
 const runtime = resolve(dirname(process.env.SHEAF_PYTHON), "python-science.wasm"), lab = new Lab(resolve(sheaf), flags.browser), volunteers = [];
@@ -145,13 +147,16 @@ async function end() {
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => end().then(() => process.exit(1)));
 setInterval(sampleMemory, 1000);
 try {
-  for (const part of ["analysis", "digits/digits.csv"]) cpSync(join(root, "examples", part), join(lab.dir, part), { recursive: true });
+  cpSync(flags.job ?? join(root, "examples/analysis"), join(lab.dir, "analysis"), { recursive: true });
+  cpSync(join(root, "examples/digits/digits.csv"), join(lab.dir, "digits/digits.csv"));
   await lab.coordinators(1);
-  await operate("python", runtime);
-  console.log("the analysis");
+  if (!flags.job) await operate("python", runtime);
+  console.log(flags.job ?? "the analysis");
   await firstJob();
-  console.log("the analysis again, with another seed");
-  await secondJob();
+  if (!flags.job) {
+    console.log("the analysis again, with another seed");
+    await secondJob();
+  }
   for (const v of volunteers) v.checkBounds?.();
 } catch (error) {
   check(false, error.stack);

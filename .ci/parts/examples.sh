@@ -21,14 +21,6 @@ containers() {
   "$BUILT/sheaf" bench image "$TOOLS/images/fortran.tar" --runs 1 --json | tail -n 1
 }
 
-check long language "$clusters" examples/language
-language() {
-  need_sheaf
-  need_compilers
-  step "the language model, with its real weights"
-  examples/language/check.sh "$BUILT/sheaf" "$TOOLS/language-venv"
-}
-
 check long downloads "$NODE $AGENT $HARNESS" deploy/nginx-mirror.conf
 downloads() {
   step "who sends the downloads, with and without nginx"

@@ -1,15 +1,18 @@
 # shellcheck shell=bash
 # llama.cpp in the sandbox.
 
-check long answers "$PROGRAM" deploy/llama task/matmul/matmul.h examples/models/requirements.txt examples/language/paragraphs.txt
+check long answers "$PROGRAM" deploy/llama deploy/tested-runtimes.sh task/matmul/matmul.h examples/{language,local.sh,three.sh,models/requirements.txt}
 answers() {
-  local packages
+  local packages built
   read -ra packages < <(deploy/llama/build.sh --packages)
   need "${packages[@]}" clang-tidy-19
   need_sheaf
   export SHEAF=$BUILT/sheaf
   step "build and lint"
-  make -s -C "$(dirname "$(deploy/llama/build.sh)")" -f "$PWD/deploy/llama/Makefile" lint
+  built=$(dirname "$(deploy/llama/build.sh)")
+  deploy/tested-runtimes.sh llama stage "$built"
+  make -s -C "$built" -f "$PWD/deploy/llama/Makefile" lint
   step "three real models, compared with transformers"
   deploy/llama/check.sh "$BUILT/llama"
+  deploy/tested-runtimes.sh llama approve # must come last
 }

@@ -26,7 +26,7 @@ tutorial() {
   tests ./cmd/sheaf -run TestTutorial
 }
 
-with_python=(python module numpy array array_setup array_warnings slurm_import split models)
+with_python=(python module numpy array array_setup array_warnings slurm_import split models requests)
 check long on_a_cluster "$RUNTIME $JOBS $AGENT $(script_files "${with_python[@]}")"
 on_a_cluster() {
   need_runtime

@@ -2,10 +2,12 @@ package commons
 
 import (
 	"fmt"
+	"reflect"
 
 	"github.com/sheafgrid/sheaf/addons/commons/quotes"
 	"github.com/sheafgrid/sheaf/addons/porting"
 	"github.com/sheafgrid/sheaf/addons/porting/trial"
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -17,16 +19,19 @@ import (
 
 // QuoteCommand is sheaf job quote.
 type QuoteCommand struct {
-	File     string `arg:"" help:"A job file, a directory containing job.yaml, or a directory of job files." placeholder:"FILE"`
-	Tasks    int    `help:"How many tasks to try." default:"3"`
-	Partners bool   `help:"Compare this cluster with its partners, and print the command that submits to the best one."`
+	tables.JobFlags
+	Tasks    int  `help:"How many tasks to try." default:"3"`
+	Partners bool `help:"Compare this cluster with its partners, and print the command that submits to the best one."`
 	cli.ServerFlags
 
 	compared comparison
 }
 
 func (c *QuoteCommand) Run(a *app) error {
-	err := porting.TryEach(a, c.ServerFlags, cli.SetupFlags{}, c.File, c.Tasks, c.quote)
+	if c.Partners && !reflect.DeepEqual(c.JobFlags, tables.JobFlags{File: c.File}) {
+		return terminal.Usagef("--partners needs the whole job in a job file, so that it can print the command that submits it")
+	}
+	err := porting.TryEach(a, c.ServerFlags, &c.JobFlags, c.Tasks, c.quote)
 	if err == nil && len(c.compared.jobs) > 0 {
 		c.recommend(a)
 	}

@@ -49,13 +49,16 @@ type Tools struct {
 
 // Runtime returns the path of the runtime: $SHEAF_PYTHON, the runtime installed with this program or with the sheaf on
 // PATH, or the copy in the cache. The large runtimes are found beside that file.
-func (t Tools) Runtime(ctx context.Context) (string, error) {
-	name, dirs := t.Stack.File(), []string{programDir()}
+func (t Tools) Runtime(ctx context.Context) (string, error) { return t.Locate(ctx, t.Stack.File()) }
+
+// Locate is like Runtime, for any file that is shipped in the same way.
+func (t Tools) Locate(ctx context.Context, name string) (string, error) {
+	dirs := []string{programDir()}
 	if path := os.Getenv("SHEAF_PYTHON"); path != "" {
 		if !isFile(path) {
 			return "", fmt.Errorf("SHEAF_PYTHON is set to %s, which is not a file; point the variable to %s, or unset it", path, RuntimeName)
 		}
-		if t.Stack == Numpy {
+		if name == RuntimeName {
 			return filepath.Abs(path)
 		}
 		dirs = slices.Insert(dirs, 0, filepath.Dir(path))

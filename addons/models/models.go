@@ -79,26 +79,13 @@ func UserStore() *Store {
 // Add fetches a model, and adds it to those of a job. hints are the strings in the job's script and arguments, which may
 // name some of the model's files.
 func (s *Store) Add(ctx context.Context, to *software.Models, ref Ref, hints []string) error {
-	if err := os.MkdirAll(s.Work, 0o700); err != nil {
-		return err
-	}
-	rev, err := s.revision(ctx, ref)
+	rev, err := s.fetch(ctx, ref, func(all []file) ([]file, error) { return needed(all, ref.File, hints) })
 	if err != nil {
 		return err
 	}
-	files, err := needed(rev.Files, ref.File, hints)
-	if err != nil {
-		return err
-	}
-	snapshot := path.Join(ref.folder(), "snapshots", rev.Commit)
-	for _, f := range files {
-		local := filepath.Join(s.Cache, snapshot, f.Name)
-		if info, err := os.Stat(local); err != nil || info.Size() != f.Size {
-			if err := s.download(ctx, ref, rev.Commit, f, local); err != nil {
-				return fmt.Errorf("downloading %s: %w", f.Name, err)
-			}
-		}
-		to.Inputs = append(to.Inputs, software.Input{Path: path.Join(inputDir, snapshot, f.Name), File: local})
+	for _, f := range rev.Files {
+		name := rev.path(ref, f)
+		to.Inputs = append(to.Inputs, software.Input{Path: path.Join(inputDir, name), File: filepath.Join(s.Cache, name)})
 	}
 	// Tasks get this commit whether they ask for the default, for the job's revision, or by a short hash, as pipelines do.
 	pointer := filepath.Join(s.Work, rev.Commit)
@@ -108,8 +95,28 @@ func (s *Store) Add(ctx context.Context, to *software.Models, ref Ref, hints []s
 	for _, name := range slices.Compact([]string{"main", ref.Revision, rev.Commit[:7]}) {
 		to.Inputs = append(to.Inputs, software.Input{Path: path.Join(inputDir, ref.folder(), "refs", name), File: pointer})
 	}
-	to.Pinned = append(to.Pinned, software.Package{Name: ref.Name, Version: rev.Commit[:7], Private: rev.Private})
+	to.Pinned = append(to.Pinned, rev.pin(ref))
 	return err
+}
+
+// fetch makes sure that the cache has the chosen files of a model, and returns a revision that lists only those.
+func (s *Store) fetch(ctx context.Context, ref Ref, choose func([]file) ([]file, error)) (rev revision, err error) {
+	if err := os.MkdirAll(s.Work, 0o700); err != nil {
+		return rev, err
+	}
+	if rev, err = s.revision(ctx, ref); err != nil {
+		return rev, err
+	}
+	rev.Files, err = choose(rev.Files)
+	for _, f := range rev.Files {
+		local := filepath.Join(s.Cache, rev.path(ref, f))
+		if info, err := os.Stat(local); err != nil || info.Size() != f.Size {
+			if err := s.download(ctx, ref, rev.Commit, f, local); err != nil {
+				return rev, fmt.Errorf("downloading %s: %w", f.Name, err)
+			}
+		}
+	}
+	return rev, err
 }
 
 // revision is one commit of a model.
@@ -117,6 +124,15 @@ type revision struct {
 	Commit  string
 	Private string // see software.Package
 	Files   []file
+}
+
+// path returns a file's place in a cache.
+func (r *revision) path(ref Ref, f file) string {
+	return path.Join(ref.folder(), "snapshots", r.Commit, f.Name)
+}
+
+func (r *revision) pin(ref Ref) software.Package {
+	return software.Package{Name: ref.Name, Version: r.Commit[:7], Private: r.Private}
 }
 
 const rememberFor = 90 * 24 * time.Hour

@@ -130,3 +130,46 @@ func FuzzRevision(f *testing.F) {
 		}
 	})
 }
+
+func TestOneGGUFFileIsChosen(t *testing.T) {
+	for _, k := range []struct{ files, pattern, want string }{
+		{"README.md a-f16.gguf a-q8_0.gguf a-Q4_K_M.gguf mmproj-Q8_0.gguf", "", "a-q8_0.gguf"},
+		{"a-f16.gguf large-Q8_0.gguf a-Q4_K_M.gguf", "", "a-Q4_K_M.gguf"},
+		{"a-Q8_0.gguf a-Q4_K_M.gguf", "q4_k_m", "a-Q4_K_M.gguf"},
+		{"a-Q8_0.gguf a-f16.gguf", "*16.gguf", "a-f16.gguf"},
+		{"config.json a.gguf", "", "a.gguf"},
+		{"large-Q8_0.gguf large-f16.gguf", "", "too large"},
+		{"a-Q4_0.gguf a-Q5_0.gguf", "", "one of a-Q4_0.gguf"},
+		{"a-Q8_0.gguf", "Q4", "one of a-Q8_0.gguf"},
+		{"model.safetensors", "", "no GGUF file"},
+	} {
+		var files []file
+		for name := range strings.FieldsSeq(k.files) {
+			files = append(files, file{Name: name, Size: int64(strings.Count(name, "large")) << 31})
+		}
+		got, err := chooseGGUF(files, k.pattern)
+		if err == nil && (len(got) != 1 || got[0].Name != k.want) || err != nil && !strings.Contains(err.Error(), k.want) {
+			t.Errorf("%q among %s: got %v, %v; want %q", k.pattern, k.files, got, err, k.want)
+		}
+	}
+}
+
+func FuzzCheckRequests(f *testing.F) {
+	f.Add(`{"custom_id": "a"}`)
+	f.Add(`{"custom_id": null, "Custom_ID": "a"}`)
+	f.Add(`{"custom_id": "a"`)
+	f.Fuzz(func(t *testing.T, line string) {
+		line = strings.ReplaceAll(line, "\n", " ") + "\n"
+		if err := CheckRequests(strings.NewReader(line)); err != nil {
+			t.Fatal(err)
+		}
+		var request map[string]any
+		if err := json.Unmarshal([]byte(line), &request); err != nil {
+			return
+		}
+		_, hasID := request["custom_id"].(string)
+		if err := CheckRequests(strings.NewReader(line + line)); hasID != (err != nil) {
+			t.Errorf("the same line twice: %v", err)
+		}
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/porting/trial"
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/overrun"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -19,13 +20,12 @@ import (
 
 // CheckCommand is sheaf app check.
 type CheckCommand struct {
-	File  string `arg:"" help:"A job file, a directory containing job.yaml, or a directory of job files." placeholder:"JOBFILE"`
-	Tasks int    `help:"How many tasks to try." default:"4"`
-	cli.SetupFlags
+	tables.JobFlags
+	Tasks int `help:"How many tasks to try." default:"4"`
 }
 
 func (c *CheckCommand) Run(a *app) error {
-	err := TryEach(a, cli.ServerFlags{}, c.SetupFlags, c.File, c.Tasks, c.check)
+	err := TryEach(a, cli.ServerFlags{}, &c.JobFlags, c.Tasks, c.check)
 	if errors.Is(err, publisher.ErrProgram) {
 		return terminal.WithExit(err, terminal.ExitInvalid)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/porting/trial"
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/overrun"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -35,11 +36,11 @@ type Candidate struct {
 
 // TryEach calls try for each candidate in a job file or a directory, and names the steps that cannot be tried. It
 // continues after an error unless the user has interrupted it, and returns the first error.
-func TryEach(a *app, f cli.ServerFlags, setup cli.SetupFlags, path string, tasks int, try func(*app, Candidate) error) (first error) {
+func TryEach(a *app, f cli.ServerFlags, job *tables.JobFlags, tasks int, try func(*app, Candidate) error) (first error) {
 	if err := terminal.InRange("--tasks", int64(tasks), 1, maxTried, ""); err != nil {
 		return err
 	}
-	chain, err := setup.LoadChain(path)
+	chain, err := job.Load(a, f.Python(a))
 	if err != nil {
 		return err
 	}
@@ -47,8 +48,8 @@ func TryEach(a *app, f cli.ServerFlags, setup cli.SetupFlags, path string, tasks
 	if err != nil {
 		return err
 	}
-	if job := plan.Job(); job != nil {
-		return try(a, Candidate{file: chain.Job(), Plan: job, tasks: tasks})
+	if only := plan.Job(); only != nil {
+		return try(a, Candidate{file: chain.Job(), Plan: only, tasks: tasks})
 	}
 	var skipped []string
 	for i, s := range plan.Chain.Steps {
@@ -62,7 +63,7 @@ func TryEach(a *app, f cli.ServerFlags, setup cli.SetupFlags, path string, tasks
 		return first
 	}
 	err = fmt.Errorf("%s cannot be tried on its own, because it needs the results of other jobs. Try the whole chain with: sheaf job run %s",
-		terminal.ClipLine(strings.Join(skipped, ", "), 200), terminal.ShellWord(path))
+		terminal.ClipLine(strings.Join(skipped, ", "), 200), terminal.ShellWord(job.File))
 	if len(skipped) == len(chain.Steps) {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
+	addon "github.com/sheafgrid/sheaf/addons/cpython"
+	"github.com/sheafgrid/sheaf/addons/models"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
@@ -21,7 +23,7 @@ import (
 
 // PublishCommand is sheaf operator python.
 type PublishCommand struct {
-	File    string `arg:"" optional:"" help:"The runtime. Default: the python.wasm that came with this program, and the large runtimes if they are installed." placeholder:"FILE"`
+	File    string `arg:"" optional:"" help:"The runtime. Default: the python.wasm that came with this program, and the large runtimes and llama.wasm if they are installed." placeholder:"FILE"`
 	Project string `help:"The operator's project that holds the runtime, created if necessary." default:"sheaf-python" placeholder:"NAME"`
 	operate.Flags
 }
@@ -73,6 +75,21 @@ func (c *PublishCommand) publishLarge(a *app, s *admin.Client) (map[string]*publ
 		}
 		all[stack.String()] = published
 	}
+	file, err := addon.Tools{}.Locate(a.Context, models.Runtime)
+	if err != nil {
+		a.Say("Skipped %s, which is not installed (docs/use/models.md).", models.Runtime)
+		return all, nil
+	}
+	p, err := publisher.ReadRuntime(file)
+	if err != nil {
+		return nil, cli.ExplainProgram(file, err)
+	}
+	done, err := s.UploadProgram(a.Context, c.Project, protocol.LlamaApp, models.Runtime, p)
+	if err != nil {
+		return nil, fmt.Errorf("publishing %s: %w", models.Runtime, err)
+	}
+	a.Say("Published %s, which answers requests with a language model.", models.Runtime)
+	all["llama"] = &publishedRuntime{Existed: done.Existed, Program: task.Sum(p.Module), Project: c.Project}
 	return all, nil
 }
 

@@ -9,7 +9,7 @@ import (
 func (s *State) Python() protocol.PythonView {
 	apps, licenses := protocol.PythonApps, protocol.PythonLicenseApps
 	return protocol.PythonView{
-		Program: s.adminsProgram(apps[0]), Data: s.adminsProgram(apps[1]), Science: s.adminsProgram(apps[2]),
+		Program: s.adminsProgram(apps[0]), Data: s.adminsProgram(apps[1]), Science: s.adminsProgram(apps[2]), Llama: s.adminsProgram(protocol.LlamaApp),
 		Licenses: s.adminsProgram(licenses[0]), ScienceLicenses: s.adminsProgram(licenses[1]),
 	}
 }

@@ -21,8 +21,13 @@ own := $(notdir $(sort $(wildcard $(recipe)src/*.cpp)))
 groups := a-d e-l m-p q-z
 upstream := $(addsuffix .o,$(arithmetic) $(others)) $(groups:%=models-%.o)
 
-llama.wasm: $(upstream) $(own:=.o)
+llama.wasm: $(upstream) $(own:=.o) licenses.o
 	$(SHEAF) c++ -Wl,--strip-all -o $@ $^
+
+# Every job passes the module on, so it carries its own notices.
+licenses.o: llama.cpp/LICENSE llama.cpp/licenses/LICENSE-jsonhpp /usr/share/doc/wasi-libc/copyright
+	{ echo 'const char *licenses = R"notices('; tail -n +1 $^; echo ')notices";'; } >licenses.cpp
+	$(SHEAF) c++ -c -o $@ licenses.cpp
 
 speed = $(if $(filter $<,$(arithmetic)),-O2,-Os)
 
@@ -41,7 +46,7 @@ models-%.o:
 	$(SHEAF) c++ -std=c++17 $(flags) -w -Oz -c -o $@ models-$*.cpp
 
 %.cpp.o: $(recipe)src/%.cpp $(wildcard $(recipe)src/*.h)
-	$(SHEAF) c++ -std=c++17 $(flags) -Wall -Wextra -Werror -O2 -c -o $@ $<
+	$(SHEAF) c++ -std=c++17 $(flags) -Wall -Wextra -Werror -O2 -mbulk-memory -c -o $@ $<
 
 quantize.wasm: $(recipe)testdata/quantize.cpp llama.cpp/src/llama-quant.cpp.o $(upstream) $(addsuffix .cpp.o,attention backend products superblocks)
 	$(SHEAF) c++ -std=c++17 $(flags) -Wall -Werror -Wl,--strip-all -o $@ $^

@@ -31,3 +31,10 @@ convert minilm sentence-transformers/all-MiniLM-L6-v2 q8_0
 SHEAF_CLANG=clang-19 make -s -C "$built" -f "$here/Makefile" quantize.wasm
 "$SHEAF" job run "$built/quantize.wasm" --input "$PWD/gpt2/model.gguf" --mkdir q4 --mkdir q4-exact --memory 2GiB --output 1GiB --gather .
 python3 "$here/testdata/test_llama.py" -v
+
+# The example, on a cluster with a liar.
+example=$here/../../examples/language
+{ cat "$example/job.yaml" && echo "runtime: $LLAMA"; } >smol/job.yaml
+head -n 24 "$example/sentences.txt" | python3 "$example/ask.py" >smol/requests.jsonl
+PORT=${PORT:-7741} "$example/cluster.sh" smol/job.yaml cluster
+[ "$(grep -c '"status_code":200' cluster/answers.jsonl)" = 24 ]

@@ -8,7 +8,7 @@
 #   --cache       volunteers download through nginx; print the bytes that each node sent
 #   --freeze      freeze the disk of one coordinator; needs root
 #
-# FOLDER must be new. It gets table.csv, the results and all logs. Without ROOT,
+# FOLDER must be new. It gets the answers, the results and all logs. Without ROOT,
 # sheaf job run computes the job once more, to find the right root.
 #
 # SHEAF names the program, KERNELS the second volunteer's kernels (avx2 where the
@@ -53,8 +53,7 @@ volunteer first ''
 volunteer second "$KERNELS"
 "$sheaf" job watch "$id" | tee "$folder/job.txt"
 grep -q 'of them rejected' "$folder/job.txt" || fail "The liar was not found."
-"$sheaf" job table "$id" --lines --csv "$folder/table.csv"
-"$sheaf" job fetch "$id" --out "$folder/results" >/dev/null
+"$sheaf" job fetch "$id" --out "$folder/results" --gather "$folder" >/dev/null
 
 if [ -z "$root" ]; then
 	echo "The same job runs without a cluster."

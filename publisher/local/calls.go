@@ -38,7 +38,7 @@ func tryTask(say func(format string, args ...any)) publisher.TryTask {
 			return trial, err
 		}
 		if !plan.Spec.Packed() {
-			return publisher.Trial{Work: o.Work, Outputs: o.Outputs, Lost: o.Exit != 0}, nil
+			return publisher.Trial{Work: o.Work, Outputs: o.Outputs, Lost: o.Exit != 0, Memory: o.Memory, Diagnostic: o.Diagnostic}, nil
 		}
 		rows, err := table.Rows(task.JobID{}, &plan.Spec, files.Blobs(ctx))
 		if err != nil {

@@ -86,8 +86,9 @@ def write_wheel(
     paths[command] = program
     if runtime:
         paths[f"{data}/data/share/sheaf/python.wasm"] = runtime  # where the program looks for it
-        if (licenses := runtime.with_name("python-licenses.txt")).exists():
-            paths[f"{data}/data/share/sheaf/{licenses.name}"] = licenses
+        for name in ("python-licenses.txt", "llama.wasm"):
+            if runtime.with_name(name).exists():
+                paths[f"{data}/data/share/sheaf/{name}"] = runtime.with_name(name)
     paths[f"{info}/LICENSE"] = ROOT / "LICENSE"
 
     files = {name: path.read_bytes() for name, path in paths.items()}

@@ -33,9 +33,8 @@ step "ruff and mypy"
 cd "$root"
 git ls-files -z '*.py' | xargs -0 "$tools/bin/ruff" check --no-cache
 "$tools/bin/ruff" format --no-cache --check publisher addons/cpython
-# Scripts in different folders may share a name, so each folder is checked by itself. The language model's
-# scripts need packages of their own, and examples/language/check.sh checks them.
-git ls-files '*.py' ':!*/tests/*' ':!*/testdata/*' ':!examples/language' ':!examples/environments' ':!examples/models' ':!examples/analysis' ':!examples/water' ':!lab/bench' ':!deploy/python/science/src' ':!deploy/python/training' | xargs dirname | sort -u | while read -r folder; do
+# Scripts in different folders may share a name, so each folder is checked by itself.
+git ls-files '*.py' ':!*/tests/*' ':!*/testdata/*' ':!examples/environments' ':!examples/models' ':!examples/analysis' ':!examples/water' ':!lab/bench' ':!deploy/python/science/src' ':!deploy/python/training' | xargs dirname | sort -u | while read -r folder; do
   "$tools/bin/mypy" --strict --no-error-summary --cache-dir "$tools/mypy" "$folder"/*.py
 done
 "$tools/bin/mypy" --strict --no-error-summary --cache-dir "$tools/mypy" --ignore-missing-imports examples/environments/*.py # PyTorch is too large to install for this

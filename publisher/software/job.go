@@ -157,6 +157,9 @@ func Interpreter(file string) string {
 	return map[string]string{".py": "python", ".r": "Rscript", ".sh": "bash"}[strings.ToLower(filepath.Ext(file))]
 }
 
+// IsRequests reports whether a program is a file of requests for a language model.
+func IsRequests(program string) bool { return strings.EqualFold(filepath.Ext(program), ".jsonl") }
+
 // RunModule starts the code that stands in for python -m in WebAssembly. The module's quoted name and ")" follow.
 const RunModule = "import runpy; runpy._run_module_as_main("
 

@@ -103,6 +103,10 @@ type Models struct {
 	Inputs []Input
 	Env    []string // what makes libraries find them
 	Pinned []Package
+
+	// These are set if the main program is a file of requests.
+	Engine        string                      // the path of the module that answers them
+	CheckRequests func(lines io.Reader) error // finds the mistakes that no single task can see
 }
 
 // Has reports whether a model is among them.

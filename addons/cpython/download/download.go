@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/cpython"
+	"github.com/sheafgrid/sheaf/addons/models"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -26,17 +27,21 @@ type Cluster struct {
 }
 
 // Fetch downloads the cluster's Python runtime to path, with its licenses beside it, unless the file is already
-// that runtime. If the cluster has no runtime, any existing file is accepted. The file's name may select a large runtime.
+// that runtime. If the cluster has no runtime, any existing file is accepted. The file's name may select another runtime.
 func (c Cluster) Fetch(ctx context.Context, path string) error {
 	v, err := account.Get[protocol.PythonView](ctx, c.Account, protocol.PathPython)
 	if err != nil && !protocol.HasCode(err, protocol.CodeNotFound) { // an older coordinator has no such route
 		return err
 	}
-	stack := cpython.Science
-	for stack > cpython.Numpy && stack.File() != filepath.Base(path) {
-		stack--
+	name, program, licenses := filepath.Base(path), v.Program, cpython.Numpy.LicenseFiles()
+	for stack := range cpython.Science + 1 {
+		if name == stack.File() {
+			program, licenses = v.Runtimes()[stack], stack.LicenseFiles()
+		}
 	}
-	program := v.Runtimes()[stack]
+	if name == models.Runtime {
+		program, licenses = v.Llama, nil // it contains its own
+	}
 	kept, err := os.ReadFile(path)
 	if err == nil && (program.IsZero() || task.Sum(kept) == program) {
 		return nil
@@ -48,16 +53,16 @@ func (c Cluster) Fetch(ctx context.Context, path string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	c.Logf("downloading the Python runtime %s (%s) from the cluster (first time only)", program.Short(), stack.File())
-	for i, name := range stack.LicenseFiles() { // first, so that an interruption leaves no runtime without them
+	c.Logf("downloading the runtime %s (%s) from the cluster (first time only)", program.Short(), name)
+	for i, name := range licenses { // first, so that an interruption leaves no runtime without them
 		err := c.fetchLicenses(ctx, v.LicenseBlobs()[i], filepath.Join(dir, name))
 		if err != nil {
 			return fmt.Errorf("downloading %s: %w", name, err)
 		}
 	}
-	module, err := c.fetchModule(ctx, program, stack.File())
+	module, err := c.fetchModule(ctx, program, name)
 	if err != nil {
-		return fmt.Errorf("downloading the Python runtime: %w", err)
+		return fmt.Errorf("downloading %s: %w", name, err)
 	}
 	return fsutil.WriteFileAtomic(path, module, 0o644)
 }

@@ -3,6 +3,7 @@ package scripts
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,21 +16,22 @@ import (
 
 // FetchModels implements software.Scripts.
 func (j *Job) FetchModels(ctx context.Context) (fetched software.Models, _ error) {
+	if software.IsRequests(j.Main.Name) {
+		return j.fetchForRequests(ctx)
+	}
 	facts := j.facts(ctx)
 	hints := slices.Concat(facts.Literals, j.Values)
 	if slices.ContainsFunc(facts.Imports, func(i cpython.Import) bool { return i.Module == "onnxruntime" || i.Module == "optimum" }) {
 		hints = append(hints, "onnx")
 	}
 	for _, name := range j.Models {
-		store := models.UserStore()
-		store.Upgrade, store.Progress = j.Requirements.Upgrade, j.Environments.Progress
 		ref, err := models.Parse(name)
 		if err != nil {
 			return fetched, j.Fail("models", "%w", err)
 		} else if fetched.Has(ref.Name) {
 			return fetched, j.Fail("models", "%s is named twice; a job can have only one revision of a model", ref.Name)
 		}
-		if err := store.Add(ctx, &fetched, ref, hints); err != nil {
+		if err := j.store().Add(ctx, &fetched, ref, hints); err != nil {
 			return fetched, cmp.Or(ctx.Err(), j.Fail("models", "%s: %w", software.Clip(name), err))
 		}
 		fetched.Env = []string{models.Cache, models.Offline}
@@ -37,6 +39,37 @@ func (j *Job) FetchModels(ctx context.Context) (fetched software.Models, _ error
 	if !j.InheritsInputs && !j.Sets("HF_HUB_CACHE") && !j.Sets("HF_HOME") {
 		j.warnOfModels(facts, &fetched)
 	}
+	return fetched, nil
+}
+
+func (j *Job) store() *models.Store {
+	s := models.UserStore()
+	s.Upgrade, s.Progress = j.Requirements.Upgrade, j.Environments.Progress
+	return s
+}
+
+// fetchForRequests returns the model that answers a file of requests, and the runtime for it.
+func (j *Job) fetchForRequests(ctx context.Context) (fetched software.Models, err error) {
+	if len(j.Models) != 1 {
+		return fetched, j.Fail("models", "a file of requests needs exactly one model; name a GGUF file, or a repository that has one, with --model or under models")
+	}
+	if len(j.Main.Args) > 0 || j.Requirements.Given() {
+		return fetched, j.Fail("program", "a file of requests takes no arguments or requirements; put parameters into the requests")
+	}
+	runtime := j.Local(j.Runtime)
+	if j.Runtime == "" {
+		runtime, err = Reader(j.Python).Locate(ctx, models.Runtime)
+	}
+	if errors.Is(err, cpython.ErrNoRuntime) {
+		return fetched, j.Fail("program", "requests need %s, which is not on this machine. Copy it from a release into the same directory as sheaf, "+
+			"or set SHEAF_SERVER to a cluster whose operator has published it with sheaf operator python", models.Runtime)
+	} else if err != nil {
+		return fetched, err
+	}
+	if fetched, err = j.store().GGUF(ctx, j.Dir, j.Models[0]); err != nil {
+		return fetched, cmp.Or(ctx.Err(), j.Fail("models", "%s: %w", software.Clip(j.Models[0]), err))
+	}
+	fetched.Engine, fetched.CheckRequests = runtime, models.CheckRequests
 	return fetched, nil
 }
 

@@ -18,7 +18,7 @@ import (
 // ScriptFlags take the place of a job file's packages and runtime, for a script without a job file.
 type ScriptFlags struct {
 	Package []string `help:"For a script: the name or path of a pure-Python package. Can be repeated." sep:"none" placeholder:"NAME" group:"Software:" rare:""`
-	Runtime string   `help:"For a script: your own build of python.wasm." placeholder:"FILE" group:"Software:" rare:""`
+	Runtime string   `help:"Your own build of python.wasm for a script, or of llama.wasm for a file of requests." placeholder:"FILE" group:"Software:" rare:""`
 }
 
 // Python returns the tools for scripts. If no runtime is installed, they download it from the cluster. Commands that
@@ -32,7 +32,7 @@ func (f ServerFlags) Python(a *terminal.Terminal) cpython.Tools {
 		}
 		s, err := from.Reader(a)
 		if err != nil {
-			return fmt.Errorf("requesting the Python runtime from the cluster: %w", err)
+			return fmt.Errorf("requesting the runtime from the cluster: %w", err)
 		}
 		return s.FetchPython(ctx, path)
 	}

@@ -9,6 +9,8 @@
 
 #include "engine.h"
 
+extern const char *licenses; // see the Makefile
+
 namespace {
 
 constexpr size_t sequences_at_once = 2048; // whose requests are held in memory
@@ -37,23 +39,29 @@ void answer_all()
 	std::ifstream in(only_input(".jsonl", "name the requests with --split"));
 	Model model(only_input(".gguf", "name the model with --model or --input"));
 	std::ofstream out("/out/answers.jsonl");
+	size_t answered = 0, refused = 0;
 	for (std::string line; in;) {
 		std::vector<Request> requests;
 		for (size_t sequences = 0; sequences < sequences_at_once && std::getline(in, line);)
 			if (line.find_first_not_of(" \t\r") != std::string::npos)
 				sequences += std::max<size_t>(1, requests.emplace_back(read_request(model, line)).sequences.size());
 		compute(model, requests);
-		for (const Request &request : requests)
+		for (const Request &request : requests) {
 			out << write_answer(model, request) << '\n';
+			(request.error.empty() ? answered : refused)++;
+		}
 	}
 	if (in.bad() || !out.flush())
 		throw std::runtime_error("the requests cannot be read, or the answers cannot be written");
+	std::printf("{\"answered\": %zu, \"refused\": %zu}\n", answered, refused); // for the job's table
 }
 
 } // namespace
 
-int main(int argc, char ** /*argv*/)
+int main(int argc, char **argv)
 {
+	if (argc == 2 && std::string(argv[1]) == "--licenses")
+		return std::puts(licenses) < 0 ? 1 : 0;
 	try {
 		if (argc > 1)
 			throw std::runtime_error("there are no arguments; put parameters into the requests");

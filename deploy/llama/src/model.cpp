@@ -9,7 +9,7 @@
 
 namespace {
 
-constexpr size_t cache_bytes = 128 << 20, logit_bytes = 48 << 20, batch_tokens = 512, most_sequences = 128;
+constexpr size_t cache_bytes = 192 << 20, logit_bytes = 48 << 20, batch_tokens = 512, most_sequences = 128;
 
 std::string setting(const llama_model *model, const std::string &key)
 {
@@ -38,7 +38,7 @@ Model::Model(const std::string &path)
 	weights.reset(llama_model_load_from_file(path.c_str(), llama_model_default_params()));
 	const llama_model *model = weights.get();
 	if (model == nullptr)
-		throw std::runtime_error("the model cannot be loaded, for the reason above; it must be a complete GGUF file, and fit into --memory");
+		throw std::runtime_error("the model cannot be loaded, for the reason above; it must be a complete GGUF file, of an architecture that this llama.cpp knows, and fit into the memory limit");
 	std::string pooling = setting(model, setting(model, "general.architecture") + ".pooling_type");
 	embeds = pooling == "1" || pooling == "2" || pooling == "3"; // the mean, the first token or the last
 	if (llama_model_is_diffusion(model) || (!embeds && (pooling == "4" || llama_model_has_encoder(model))))

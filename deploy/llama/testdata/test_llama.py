@@ -13,20 +13,18 @@ from pathlib import Path
 TEXTS = Path("texts.txt").read_text().splitlines()
 
 
+def sheaf(folder, model, lines, *flags):
+    Path(folder, "requests.jsonl").write_text("".join(line + "\n" for line in lines))
+    command = [os.environ["SHEAF"], "job", "run", "requests.jsonl", "--model", os.path.abspath(f"{model}/model.gguf")]
+    command += ["--runtime", os.environ["LLAMA"], "--gather", ".", *flags]
+    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+
+
 def run(model, lines, chunksize=100_000):
     """Returns the answers to some requests."""
     with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "requests.jsonl").write_text("".join(line + "\n" for line in lines))
-        command = [
-            os.environ["SHEAF"],
-            "job",
-            "run",
-            os.environ["LLAMA"],
-            "--input",
-            os.path.abspath(f"{model}/model.gguf"),
-        ]
-        command += ["--split", "requests.jsonl", f"--chunksize={chunksize}", "--memory=1GiB", "--gather", "."]
-        subprocess.run(command, cwd=folder, check=True, stdout=subprocess.DEVNULL)
+        done = sheaf(folder, model, lines, f"--chunksize={chunksize}")
+        assert done.returncode == 0, done.stdout + done.stderr
         return [json.loads(line) for line in Path(folder, "answers.jsonl").read_bytes().splitlines()]
 
 
@@ -83,6 +81,20 @@ class Answers(unittest.TestCase):
             base64.b64decode(one["response"]["body"]["data"][0]["embedding"]), array.array("f", got[3]).tobytes()
         )
         self.assertIn("only embeddings", refused["error"]["message"])
+
+    def test_unusable_models_are_refused(self):
+        whole = Path("minilm/model.gguf").read_bytes()
+        for content, flags, reason in [
+            (whole.replace(b"bert", b"zork", 1), [], "unknown model architecture: 'zork'"),
+            (whole[: len(whole) // 2], [], "corrupted or incomplete"),
+            (b"version https://git-lfs.github.com/spec/v1", [], "GGUF"),
+            (whole, ["--memory=16MiB"], "memory"),
+        ]:
+            with self.subTest(reason), tempfile.TemporaryDirectory() as folder:
+                Path(folder, "model.gguf").write_bytes(content)
+                done = sheaf(folder, folder, [request(1, "embeddings", input="a")], *flags)
+                self.assertIn(reason, done.stderr)
+                self.assertEqual((done.returncode > 0, done.stdout), (True, ""))
 
     def test_chat(self):
         capital, count = "What is the capital of France?", "Count from 1 to 10, with commas."

@@ -27,7 +27,8 @@ import (
 )
 
 type runCommand struct {
-	jobFlags
+	tables.JobFlags
+	cli.YesFlag
 	Out   string `help:"Keep all outputs in this directory, as sheaf job fetch does." placeholder:"DIR"`
 	Cores int    `help:"How many tasks run at a time. Default: one for each core." placeholder:"N"`
 	tables.GatherFlag
@@ -58,8 +59,8 @@ func (c *runCommand) Run(a *app) error {
 	if err := cmp.Or(err, terminal.InRange("--cores", int64(c.Cores), 1, 4096, "")); err != nil {
 		return err
 	}
-	c.out = c.Out
-	file, err := c.load(a, cli.ServerFlags{}.Python(a))
+	c.OutDir = c.Out
+	file, err := c.Load(a, cli.ServerFlags{}.Python(a))
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -40,7 +41,7 @@ func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string) (
 	sample, bound := *cmp.Or(f.Sample, new(uint64)), *cmp.Or(f.Bound, new(float64))
 	r := referee.New(f.cluster(a, cluster), referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Progress: cli.SampleProgress(a)})
 	if f.From != "" {
-		file, err := (&jobFlags{File: f.From}).load(a, f.Python(a))
+		file, err := (&tables.JobFlags{File: f.From}).Load(a, f.Python(a))
 		if err != nil {
 			return nil, err
 		}

@@ -19,7 +19,8 @@ import (
 )
 
 type submitCommand struct {
-	jobFlags
+	tables.JobFlags
+	cli.YesFlag
 	Project string        `help:"The project that the job belongs to. Default: the project in the job file, or one named after your account." placeholder:"NAME"`
 	Watch   bool          `help:"Watch the job until it ends."`
 	Within  time.Duration `help:"Ask the cluster to promise to finish the job within this time, such as 36h or 2d. The public log records whether the promise was kept." placeholder:"TIME" rare:""`
@@ -82,7 +83,7 @@ func (c *submitCommand) wantsTable() bool { return !reflect.ValueOf(c.Flags).IsZ
 // submit starts the job. An ordinary job's files are checked before the cluster is contacted; a chain may have to look
 // up other jobs first.
 func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id task.JobID, err error) {
-	file, err := c.load(a, c.Python(a))
+	file, err := c.Load(a, c.Python(a))
 	if err != nil {
 		return nil, id, err
 	}

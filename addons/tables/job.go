@@ -1,4 +1,4 @@
-package jobs
+package tables
 
 import (
 	"cmp"
@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
-	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -14,9 +13,9 @@ import (
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
-// jobFlags describe a job: by its file, or by a program and its parameters.
-type jobFlags struct {
-	File      string      `arg:"" help:"A job file, a directory containing job.yaml, a directory of job files, a program, or a container image." placeholder:"FILE"`
+// JobFlags describe a job: by its file, or by a program and its parameters.
+type JobFlags struct {
+	File      string      `arg:"" help:"A job file, a directory containing job.yaml, a directory of job files, a program, a container image, or a .jsonl file of requests for --model." placeholder:"FILE"`
 	Args      programArgs `arg:"" optional:"" sep:"none" help:"The program's arguments. Arguments like seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values becomes a task."`
 	Module    bool        `short:"m" help:"FILE is the name of a Python module or package, to be started as by python -m."`
 	Table     string      `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
@@ -26,31 +25,30 @@ type jobFlags struct {
 	Stdin     string      `help:"For a program: a file that it reads as standard input." placeholder:"FILE" rare:""`
 
 	InputColumn []string `help:"For a program: a column of --table that names an input file for each task, which finds it at /in/PATH. Can be repeated." sep:"none" placeholder:"COLUMN[=PATH]" rare:""`
-	Model       []string `help:"A model from the Hugging Face Hub that the job needs. Tasks find it by name, offline. Can be repeated." sep:"none" placeholder:"NAME[@REVISION]" group:"Software:"`
+	Model       []string `help:"A model from the Hugging Face Hub that the job needs. Tasks find it by name, offline. Can be repeated. For a file of requests: a GGUF file, or a repository that has one." sep:"none" placeholder:"NAME[@REVISION]" group:"Software:"`
 	cli.SetupFlags
 	cli.ScriptFlags
 	cli.LimitFlags
-	cli.YesFlag
 
 	TrustedSites bool `help:"Let different machines of a site that the operator trusts confirm each other's results." rare:""`
 
-	out string // the command's --out, if it has one
+	OutDir string `kong:"-"` // the command's --out, if it has one
 }
 
-// load reads the job. python reads its scripts.
-func (f *jobFlags) load(a *app, python cpython.Tools) (chain *publisher.ChainFile, err error) {
+// Load reads the job. python reads its scripts.
+func (f *JobFlags) Load(a *app, python cpython.Tools) (chain *publisher.ChainFile, err error) {
 	if f.Module && len(f.Args) > 0 && (f.File == "python" || f.File == "python3") { // the command as it was written for a shell
 		f.File, f.Args = f.Args[0], f.Args[1:]
 	} else if !f.Module {
 		f.File = cmp.Or(publisher.MainOf(f.File), f.File)
 	}
-	if f.Chunksize > 0 && f.Split == "" {
+	if f.Chunksize > 0 && f.Split == "" && !software.IsRequests(f.File) {
 		return nil, terminal.Usagef("--chunksize applies only to --split; in a job file, set the key chunksize")
 	}
 	switch described := len(f.Args)+len(f.Input)+len(f.InputColumn)+len(f.Package) > 0 || f.Table != "" || f.Split != "" || f.Stdin != "" || f.Runtime != ""; {
-	case described && !f.Module && tables.IsJobFile(f.File):
+	case described && !f.Module && IsJobFile(f.File):
 		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages must be set in that file; to set them on the command line, specify the program instead", f.File)
-	case described || f.Module || software.Interpreter(f.File) != "" || image.Is(f.File) || (len(f.Env)+len(f.Mkdir) > 0 || f.Wanted().Given()) && !tables.IsJobFile(f.File):
+	case described || f.Module || software.IsRequests(f.File) || software.Interpreter(f.File) != "" || image.Is(f.File) || (len(f.Env)+len(f.Mkdir) > 0 || f.Wanted().Given()) && !IsJobFile(f.File):
 		chain = &publisher.ChainFile{Steps: make([]*publisher.JobFile, 1)}
 		chain.Steps[0], err = f.program(a, python)
 	default:
@@ -72,7 +70,7 @@ func (f *jobFlags) load(a *app, python cpython.Tools) (chain *publisher.ChainFil
 	return chain, err
 }
 
-func (f *jobFlags) program(a *app, python cpython.Tools) (*publisher.JobFile, error) {
+func (f *JobFlags) program(a *app, python cpython.Tools) (*publisher.JobFile, error) {
 	dir, err := os.Getwd()
 	if err := cmp.Or(err, f.CheckSetup()); err != nil {
 		return nil, err
@@ -81,7 +79,7 @@ func (f *jobFlags) program(a *app, python cpython.Tools) (*publisher.JobFile, er
 	c := publisher.CommandLine{
 		Program: f.File, Args: args, Flags: flags, Table: f.Table, Inputs: f.Input, InputColumns: f.InputColumn, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime,
 		Split: f.Split, ChunkSize: f.Chunksize,
-		Env: f.Env, Mkdir: f.Dirs(), Out: f.out, Requirements: f.Wanted(), Invocation: a.Args, Python: python,
+		Env: f.Env, Mkdir: f.Dirs(), Out: f.OutDir, Requirements: f.Wanted(), Invocation: a.Args, Python: python,
 	}
 	if f.Module {
 		c.Program, c.Module = "", f.File

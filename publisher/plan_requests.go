@@ -1,0 +1,66 @@
+package publisher
+
+import (
+	"context"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// A job's program can be a file of requests for a language model. Like a script, it stands for the runtime that reads it.
+// The file is also what the job splits.
+
+// llamaApp names that runtime in a project.
+const llamaApp = "llama"
+
+// requests returns the split of such a job.
+func (r *yamlReader) requests(k map[string]*yaml.Node, f *JobFile) SplitFile {
+	split := r.whole(k["program"], f)
+	if split.Kind != task.SplitLines {
+		r.Fail(k["program"], "program: %s is a directory; put the requests into one file", clip(f.Program))
+	} else if k["split"] != nil && k["split"].Value != f.Program {
+		r.Fail(k["split"], "split: the tasks come from the requests in %s, and from nothing else", clip(f.Program))
+	}
+	split.Lines.Path = "requests.jsonl" // so that the results do not depend on the file's name
+	return split
+}
+
+// The memory limit is what the loaded model takes, plus room for a batch, in whole steps.
+const (
+	batchMemory = 256 << 20
+	memoryStep  = 64 << 20
+)
+
+// checkRequests refuses what no task could answer, and sets the default memory limit. To learn both, it loads the model.
+func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) error {
+	if err := pl.models.CheckRequests(lines.body(ctx)); err != nil {
+		return pl.fileError("program", pl.whole.name, err)
+	}
+	if pl.try == nil {
+		return nil
+	}
+	if tell := pl.Environments.Progress; tell != nil {
+		tell("Loading the model", 0, 0)
+	}
+	roomy := *p
+	roomy.Spec.Limits.Memory = task.MaxMemory
+	loaded, err := pl.trySample(ctx, &roomy, func(trial *Plan, _ uint64) (task.Input, error) {
+		return trial.memoryInput(pl.Split.Lines.Path, []byte("\n")), nil
+	}, 0)
+	switch limit := &p.Spec.Limits.Memory; {
+	case err != nil:
+		return err
+	case loaded.Lost && loaded.Diagnostic != "":
+		return pl.fail("models", "%s cannot be used:\n%s", clip(pl.Models[0]), strings.TrimSpace(loaded.Diagnostic))
+	case loaded.Lost:
+		return pl.fail("models", "%s cannot be loaded on this machine; check the job's limits, or try a smaller model", clip(pl.Models[0]))
+	case pl.limitIsDefault("limits", "memory") && pl.ChosenLimits.Memory == 0:
+		*limit = min(divideUp(loaded.Memory+batchMemory, memoryStep)*memoryStep, task.MaxMemory)
+	case *limit < loaded.Memory:
+		return pl.fail("limits.memory", "the model alone needs %s; raise the limit, or leave it to Sheaf", quantity.BytesText(loaded.Memory))
+	}
+	return nil
+}
