@@ -81,7 +81,7 @@ func (c CommandLine) JobFileContext(ctx context.Context, dir string) (*JobFile, 
 		return nil, errors.New("parameters come from a table or from the command line, not from both; add a column to the table")
 	}
 	if c.Split != "" && (len(grid) > 0 || c.Table != "") {
-		return nil, errors.New("tasks come from --split or from parameters, not from both; run one job for each value")
+		return nil, fmt.Errorf("tasks come from %s or from parameters, not from both; run one job for each value", clip(c.Split))
 	}
 	text, err := json.Marshal(c.keys()) // which is YAML
 	if err != nil {

@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -53,10 +54,9 @@ func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) erro
 	switch limit := &p.Spec.Limits.Memory; {
 	case err != nil:
 		return err
-	case loaded.Lost && loaded.Diagnostic != "":
-		return pl.fail("models", "%s cannot be used:\n%s", clip(pl.Models[0]), strings.TrimSpace(loaded.Diagnostic))
+	case loaded.Lost && loaded.Memory == 0: // the trial did not run, which says nothing about the model
 	case loaded.Lost:
-		return pl.fail("models", "%s cannot be loaded on this machine; check the job's limits, or try a smaller model", clip(pl.Models[0]))
+		return pl.fail("models", "%s cannot be used:\n%s", clip(pl.Models[0]), cmp.Or(strings.TrimSpace(loaded.Diagnostic), "loading it exceeded one of the job's limits"))
 	case pl.limitIsDefault("limits", "memory") && pl.ChosenLimits.Memory == 0:
 		*limit = min(divideUp(loaded.Memory+batchMemory, memoryStep)*memoryStep, task.MaxMemory)
 	case *limit < loaded.Memory:

@@ -55,7 +55,7 @@ func (c *QuoteCommand) quote(a *app, job porting.Candidate) error {
 		return err
 	}
 	if !f.Fit {
-		return terminal.WithExit(fmt.Errorf("%s is not ready for volunteers yet, so its cost cannot be estimated: %s See: sheaf app check %s", f.Job, f.Problems[0], terminal.ShellWord(c.File)), terminal.ExitInvalid)
+		return terminal.WithExit(fmt.Errorf("%s is not ready for volunteers yet, so its cost cannot be estimated: %s See: sheaf app check %s, with the same arguments", f.Job, f.Problems[0], terminal.ShellWord(c.File)), terminal.ExitInvalid)
 	}
 	q, err := quotes.Ask(a.Context, f, s.Account)
 	if err != nil {

@@ -137,6 +137,7 @@ func TestOneGGUFFileIsChosen(t *testing.T) {
 		{"a-f16.gguf large-Q8_0.gguf a-Q4_K_M.gguf", "", "a-Q4_K_M.gguf"},
 		{"a-Q8_0.gguf a-Q4_K_M.gguf", "q4_k_m", "a-Q4_K_M.gguf"},
 		{"a-Q8_0.gguf a-f16.gguf", "*16.gguf", "a-f16.gguf"},
+		{"a-Q8_0.gguf draft-a-Q8_0.gguf", "a-Q8_0.gguf", "a-Q8_0.gguf"},
 		{"config.json a.gguf", "", "a.gguf"},
 		{"large-Q8_0.gguf large-f16.gguf", "", "too large"},
 		{"a-Q4_0.gguf a-Q5_0.gguf", "", "one of a-Q4_0.gguf"},

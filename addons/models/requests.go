@@ -70,7 +70,9 @@ func chooseGGUF(all []file, pattern string) ([]file, error) {
 		return nil, errors.New("the repository has no GGUF file; name one that does, or convert the model with llama.cpp's convert_hf_to_gguf.py")
 	}
 	wanted := []string{pattern}
-	if pattern == "" {
+	if slices.Contains(names, pattern) { // it may be a part of another name
+		names = []string{pattern}
+	} else if pattern == "" {
 		wanted = []string{"Q8_0", "Q4_K_M", ""}
 	}
 	var tooLarge error
@@ -90,15 +92,16 @@ func chooseGGUF(all []file, pattern string) ([]file, error) {
 
 // CheckRequests refuses requests that share a custom_id. Other mistakes are left to the tasks, which answer with an error line.
 func CheckRequests(r io.Reader) error {
-	lines, seen := bufio.NewScanner(r), map[task.Digest]int{}
+	lines, seen := bufio.NewScanner(r), map[[16]byte]uint32{}
 	lines.Buffer(nil, indexing.MaxLineRange)
-	for n := 1; lines.Scan(); n++ {
+	for n := uint32(1); lines.Scan(); n++ {
 		var request map[string]json.RawMessage
 		var id *string
 		if json.Unmarshal(lines.Bytes(), &request) != nil || json.Unmarshal(request["custom_id"], &id) != nil || id == nil {
 			continue
 		}
-		sum := task.Sum([]byte(*id))
+		digest := task.Sum([]byte(*id))
+		sum := [16]byte(digest[:]) // about 40 bytes of memory for each request
 		if first := seen[sum]; first > 0 {
 			return fmt.Errorf("lines %d and %d both have the custom_id %q; give each request its own", first, n, software.Clip(*id))
 		}

@@ -84,7 +84,7 @@ func (c *PublishCommand) publishLarge(a *app, s *admin.Client) (map[string]*publ
 	if err != nil {
 		return nil, cli.ExplainProgram(file, err)
 	}
-	done, err := s.UploadProgram(a.Context, c.Project, protocol.LlamaApp, models.Runtime, p)
+	done, err := c.upload(a, s, protocol.LlamaApp, models.Runtime, p, func(v protocol.PythonView) task.Digest { return v.Llama })
 	if err != nil {
 		return nil, fmt.Errorf("publishing %s: %w", models.Runtime, err)
 	}
@@ -140,20 +140,27 @@ func (c *PublishCommand) publishLicenses(a *app, s *admin.Client, stack cpython.
 
 func (c *PublishCommand) publish(a *app, s *admin.Client, p *publisher.Program, stack cpython.Stack, dir string) (*protocol.Done, error) {
 	ctx := a.Context
-	before, err := account.Get[protocol.PythonView](ctx, s.Account, protocol.PathPython)
-	if err != nil {
+	if _, err := account.Get[protocol.PythonView](ctx, s.Account, protocol.PathPython); err != nil {
 		return nil, cli.IfNotFound(err, "update the coordinators first")
 	}
 	if _, err := s.Call(ctx, protocol.PurposeCreateProject, protocol.CreateProject{Name: c.Project, AccountName: s.Name()}); err != nil {
 		return nil, err
 	}
-	err = c.publishLicenses(a, s, stack, dir)
-	if err != nil {
+	if err := c.publishLicenses(a, s, stack, dir); err != nil {
 		return nil, err
 	}
-	done, err := s.UploadProgram(ctx, c.Project, protocol.PythonApps[stack], stack.File(), p)
-	if err == nil && done.Existed && before.Runtimes()[stack] != task.Sum(p.Module) {
-		err = fmt.Errorf("project %s already has this runtime, but the runtime was superseded by %s; to roll back, specify a new project with --project", c.Project, before.Runtimes()[stack].Short())
+	return c.upload(a, s, protocol.PythonApps[stack], stack.File(), p, func(v protocol.PythonView) task.Digest { return v.Runtimes()[stack] })
+}
+
+// upload publishes a runtime, and makes sure that it is the one that the cluster offers now.
+func (c *PublishCommand) upload(a *app, s *admin.Client, name, file string, p *publisher.Program, offered func(protocol.PythonView) task.Digest) (*protocol.Done, error) {
+	done, err := s.UploadProgram(a.Context, c.Project, name, file, p)
+	if err != nil || !done.Existed {
+		return done, err
+	}
+	v, err := account.Get[protocol.PythonView](a.Context, s.Account, protocol.PathPython)
+	if err == nil && offered(v) != task.Sum(p.Module) {
+		err = fmt.Errorf("project %s already has this runtime, but the runtime was superseded by %s; to roll back, specify a new project with --project", c.Project, offered(v).Short())
 	}
 	return done, err
 }

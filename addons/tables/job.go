@@ -3,10 +3,12 @@ package tables
 import (
 	"cmp"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
@@ -56,6 +58,11 @@ func (f *JobFlags) Load(a *app, python cpython.Tools) (chain *publisher.ChainFil
 	}
 	if err != nil {
 		return nil, err
+	}
+	for i, name := range f.Model {
+		if path, err := filepath.Abs(name); err == nil && IsJobFile(f.File) && fsutil.Exists(path) && !fsutil.IsDir(path) {
+			f.Model[i] = path // a job file's own paths are relative to its directory
+		}
 	}
 	for _, file := range chain.Steps {
 		err = cmp.Or(err, f.ChangeLimits(&file.Limits), f.ChangeLimits(&file.ChosenLimits))

@@ -77,9 +77,10 @@ func Save(path string, r plan.Rules, m *plan.Machine) error {
 	return fsutil.Save(path, b, 0o600)
 }
 
-// Parse reads a file for a machine. What it leaves out is as for a new client, and no project is allowed.
+// Parse reads a file for a machine. What it leaves out, apart from memory, is as for a new client, and no project is allowed.
 func Parse(b []byte, m *plan.Machine) (plan.Rules, error) {
 	r := settings.Usual(m)
+	r.Memory = plan.UsualMemory // as in earlier releases, so that an update does not raise it
 	in := yamlfile.Reader{What: "machine's rules", Most: maxFile}
 	if n := in.Document(b); n != nil {
 		k := keys(&in, n)
