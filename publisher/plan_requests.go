@@ -1,8 +1,10 @@
 package publisher
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"io"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -35,7 +37,10 @@ const (
 	memoryStep  = 64 << 20
 )
 
-// checkRequests refuses what no task could answer, and sets the default memory limit. To learn both, it loads the model.
+const checkedBytes = 256 << 10 // of the first requests, which the runtime checks without answering them
+
+// checkRequests refuses what no task could answer, warns of bad requests, and sets the default memory limit. To learn all that, it
+// loads the model.
 func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) error {
 	if err := pl.models.CheckRequests(lines.body(ctx)); err != nil {
 		return pl.fileError("program", pl.whole.name, err)
@@ -46,11 +51,18 @@ func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) erro
 	if tell := pl.Environments.Progress; tell != nil {
 		tell("Loading the model", 0, 0)
 	}
+	first, err := io.ReadAll(io.LimitReader(lines.body(ctx), checkedBytes))
+	if err != nil {
+		return err
+	}
 	roomy := *p
-	roomy.Spec.Limits.Memory = task.MaxMemory
+	roomy.Spec.Limits.Memory, roomy.Spec.Args = task.MaxMemory, []string{"--check"}
 	loaded, err := pl.trySample(ctx, &roomy, func(trial *Plan, _ uint64) (task.Input, error) {
-		return trial.memoryInput(pl.Split.Lines.Path, []byte("\n")), nil
+		return trial.memoryInput(pl.Split.Lines.Path, first[:bytes.LastIndexByte(first, '\n')+1]), nil
 	}, 0)
+	if _, warning, ok := strings.Cut(loaded.Diagnostic, "llama.wasm: "); ok && !loaded.Lost {
+		p.Warnings = append(p.Warnings, strings.TrimSpace(warning))
+	}
 	switch limit := &p.Spec.Limits.Memory; {
 	case err != nil:
 		return err

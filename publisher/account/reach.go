@@ -3,6 +3,7 @@ package account
 import (
 	"cmp"
 	"context"
+	"crypto/ed25519"
 	"fmt"
 	"slices"
 	"strings"
@@ -37,6 +38,10 @@ func (a *Account) Reach(ctx context.Context, project string, jobs ...*task.JobSp
 	if err != nil || !cluster.Image2 { // the route came with the same release; a missing route would be retried slowly
 		return nil
 	}
+	key := a.Key
+	if key == nil { // ask as any newcomer would
+		_, key, _ = ed25519.GenerateKey(nil) // the system's source of randomness does not fail
+	}
 	var hardest *Reach
 	answers := map[string]protocol.ReachView{}
 	for _, job := range jobs {
@@ -45,7 +50,7 @@ func (a *Account) Reach(ctx context.Context, project string, jobs ...*task.JobSp
 			path := needs.Path(project)
 			if _, asked := answers[path]; !asked {
 				var view protocol.ReachView
-				err := a.Remote.GetSignedJSON(ctx, path, &view, a.Key)
+				err := a.Remote.GetSignedJSON(ctx, path, &view, key)
 				if err != nil {
 					return nil
 				}

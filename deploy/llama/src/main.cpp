@@ -34,6 +34,11 @@ std::string only_input(const std::string &ending, const std::string &remedy)
 	return found[0];
 }
 
+bool is_blank(const std::string &line)
+{
+	return line.find_first_not_of(" \t\r") == std::string::npos;
+}
+
 void answer_all()
 {
 	std::ifstream in(only_input(".jsonl", "name the requests with --split"));
@@ -43,7 +48,7 @@ void answer_all()
 	for (std::string line; in;) {
 		std::vector<Request> requests;
 		for (size_t sequences = 0; sequences < sequences_at_once && std::getline(in, line);)
-			if (line.find_first_not_of(" \t\r") != std::string::npos)
+			if (!is_blank(line))
 				sequences += std::max<size_t>(1, requests.emplace_back(read_request(model, line)).sequences.size());
 		compute(model, requests);
 		for (const Request &request : requests) {
@@ -56,6 +61,24 @@ void answer_all()
 	std::printf("{\"answered\": %zu, \"refused\": %zu}\n", answered, refused); // for the job's table
 }
 
+// check_all says whether any request would be refused, and computes nothing.
+void check_all()
+{
+	std::ifstream in(only_input(".jsonl", "name the requests with --split"));
+	Model model(only_input(".gguf", "name the model with --model or --input"));
+	size_t read = 0, refused = 0;
+	std::string first;
+	for (std::string line; std::getline(in, line);) {
+		if (is_blank(line))
+			continue;
+		read++;
+		if (Request request = read_request(model, line); !request.error.empty() && refused++ == 0)
+			first = "request " + std::to_string(read) + ": " + request.error;
+	}
+	if (refused > 0)
+		std::fprintf(stderr, "llama.wasm: %zu of the first %zu requests will get an error instead of an answer, such as %s\n", refused, read, first.c_str());
+}
+
 } // namespace
 
 int main(int argc, char **argv)
@@ -63,9 +86,12 @@ int main(int argc, char **argv)
 	if (argc == 2 && std::string(argv[1]) == "--licenses")
 		return std::puts(licenses) < 0 ? 1 : 0;
 	try {
-		if (argc > 1)
+		if (argc == 2 && std::string(argv[1]) == "--check")
+			check_all();
+		else if (argc == 1)
+			answer_all();
+		else
 			throw std::runtime_error("there are no arguments; put parameters into the requests");
-		answer_all();
 	} catch (const std::exception &e) {
 		std::fprintf(stderr, "llama.wasm: %s\n", e.what());
 		return 1;

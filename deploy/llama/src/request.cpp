@@ -295,7 +295,7 @@ void read_line(Model &model, const std::string &line, Request &r)
 	Fields body(request.need("body"), "body");
 	request.refuse_others();
 	r.model = body.text("model", "");
-	body.text("user", ""), body.find("metadata"), body.flag("store"); // these never affect an answer
+	body.text("user", ""), body.text("service_tier", ""), body.find("metadata"), body.flag("store"); // these never affect an answer
 	if (url == "/v1/embeddings") {
 		require(model.embeds, "the model generates text, not embeddings; use an embedding model");
 		std::string format = body.text("encoding_format", "float");

@@ -136,6 +136,11 @@ class Answers(unittest.TestCase):
         for model in ("q4", "gpt2"):
             self.assertEqual(run(model, lines[-1:]), run(model, lines)[-1:])
 
+    def test_bad_requests_are_announced(self):
+        with tempfile.TemporaryDirectory() as folder:
+            done = sheaf(folder, "smol", [chat(1, "Hi", max_tokens=1), chat(2, "Hi", colour=1)], "--chunksize=2")
+        self.assertRegex(done.stdout + done.stderr, r"1 of the first 2 requests will get an error.*request 2: colour is not")
+
     def test_bad_requests_do_not_affect_good_ones(self):
         bad = {
             "not valid JSON": '{"custom_id": "cut',

@@ -146,7 +146,7 @@ class Cluster(Executor):
                 return self._map_buffered(program, zip(*iterables), buffersize, parameters)
             lazy = any(isinstance(iterable, Iterator) for iterable in iterables)
             return self._map_in_order(program, listed(zip(*iterables)) if lazy else list(zip(*iterables)), parameters)
-        split = "split" in self._options
+        split = "split" in self._options or not callable(program) and str(program).endswith(".jsonl")
         chunksize = None if accepts(program, "chunksize") and not split else parameters.pop("chunksize", None)
         environment = self._environment()
         axes, earlier = _sorted_out(parameters, callable(program))

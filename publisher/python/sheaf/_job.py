@@ -224,8 +224,9 @@ class Job:
             "args": args,
             **options,
             **self._chunksize,
-            "split": options.get("split") or self._split(),
         }
+        if not self._splits:
+            keys["split"] = options.get("split") or self._split()
         if self._function:
             keys["program"] = self._main("__main__.py", "run")
             keys["args"] = [self._function, *(f"{name}={arg}" for name, arg in zip(self.values, args))]
@@ -236,7 +237,7 @@ class Job:
             pickles = self._save(_call.PICKLES, self.luggage.pickles())
             keys["inputs"] = [*keys.get("inputs", ()), pickles, *self._carried]
             keys["packages"] = [*keys.get("packages", ()), *self._packages()]
-        elif "chunksize" in keys and "split" not in options:
+        elif "chunksize" in keys and not self._splits:
             raise TypeError("chunksize applies only to functions and to split; otherwise each run is a task")
         if self.after:
             keys["after"] = self.after
@@ -340,6 +341,8 @@ def anchored(options: Mapping[str, Any]) -> dict[str, Any]:
             value = [_input(item) for item in value]
         elif key == "packages":
             value = [_package(os.fspath(item)) for item in value]
+        elif key == "models":
+            value = [os.path.abspath(item) if os.path.isfile(item) else item for item in value]
         elif key == "requirements" and value is not None:
             value = long_form(value)
         elif key in ("check", "compare", "reduce") and isinstance(value, Mapping):
