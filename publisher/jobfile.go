@@ -49,6 +49,7 @@ type JobFile struct {
 	Seed    uint64
 	Reduce  *ReduceFile // nil without a reduction
 	Collect task.Collect
+	Columns []string      // names for the values that tasks print without names
 	Regions *task.Regions // where its tasks may run; nil: anywhere
 	Slack   task.Millis   // time that the job has, in which cleaner hours may be waited for; 0: none
 	Keep    task.Millis   // after its end the cluster forgets it; 0: when its policy says

@@ -67,7 +67,7 @@ const exampleJob = `  project: my-project
 func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "module", "image", "command", "args", "inputs", "stdin", "split", "chunksize", "check", "compare", "limits",
 		"seed", "reduce", "collect", "regions", "slack", "keep", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract", "image_version", "gather", "env", "mkdir", "requirements", "publish",
-		"results", "checkpoint", "progress", "boinc", "models")
+		"results", "checkpoint", "progress", "boinc", "models", "columns")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
 		f.Name = nameOf(f.Path, f.Dir)
@@ -108,6 +108,7 @@ func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	f.Contract = r.contract(k["contract"])
 	f.ImageVersion = r.imageVersion(k["image_version"], f)
 	f.Collect = r.collect(k["collect"])
+	f.Columns = r.Texts("columns", k["columns"], "[peak, final]")
 	if dir := r.file("gather", k["gather"], "."); dir != "" {
 		f.Gather = f.local(dir)
 	}

@@ -92,6 +92,7 @@ type SpecText struct {
 	Compare *CompareText `json:"compare,omitempty"`
 	Reduce  *ReduceText  `json:"reduce,omitempty"`
 	Collect task.Collect `json:"collect,omitempty"`
+	Columns []string     `json:"columns,omitempty"`
 	Regions *RegionsText `json:"regions,omitempty"`
 	Slack   task.Millis  `json:"slack_ms,omitempty"`
 
@@ -215,7 +216,7 @@ type RegionsText struct {
 func newSpecText(s *task.JobSpec) SpecText {
 	t := SpecText{
 		Name: s.Name, Program: s.Program, Meter: s.Meter, Args: s.Args, Split: newSplitText(&s.Split),
-		Check: CheckText(s.Check), Limits: LimitsText(s.Limits), Seed: s.Seed, Collect: s.Collect, Slack: s.Slack,
+		Check: CheckText(s.Check), Limits: LimitsText(s.Limits), Seed: s.Seed, Collect: s.Collect, Columns: s.Columns, Slack: s.Slack,
 		Inputs: inputTexts(s.Inputs), Continues: s.Continues, Only: s.Only.Count(), Reuse: s.Reuse, Results: inputTexts(s.Results),
 		Stdin: s.Stdin, Setup: s.Setup, Regions: (*RegionsText)(s.Regions), BOINC: s.BOINC,
 	}

@@ -82,6 +82,9 @@ type JobSpec struct {
 	// Part is how many lines or files each task but the last gets, if the tasks share out one input, and the files that they
 	// write are to be joined. Otherwise it is 0.
 	Part uint64 `msgpack:"t,omitempty" since:"4"`
+
+	// Columns names the values that tasks print without names, for tables. It has no effect on tasks or their results.
+	Columns []string `msgpack:"h,omitempty" since:"4"`
 }
 
 // InputBytes returns the size of the inputs that all tasks of level 0 share.
@@ -205,11 +208,17 @@ func (s *JobSpec) validateHead() error {
 		return refuse("program: no program is specified")
 	case s.Collect != "" && s.Collect != CollectFiles && s.Collect != CollectConcat && s.Collect != CollectTable:
 		return refuse("collect: unknown value %q; expected %q, %q or %q", clip(string(s.Collect)), CollectFiles, CollectConcat, CollectTable)
+	case len(s.Columns) > MaxColumns || slices.ContainsFunc(s.Columns, badColumn):
+		return refuse("columns: expected at most %d names, each with 1 to %d bytes of printable text", MaxColumns, maxColumnBytes)
 	case s.Slack != 0 && (s.Slack < MinSlack || s.Slack > MaxSlack):
 		return refuse("slack: %s is out of range; expected 1 hour to 30 days", quantity.ExactMillisText(s.Slack))
 	}
 	return nil
 }
+
+const maxColumnBytes = 64 // of a name in JobSpec.Columns
+
+func badColumn(name string) bool { return name == "" || len(name) > maxColumnBytes || !printable(name) }
 
 func (s *JobSpec) validateSplit() error {
 	if err := s.Split.validate(); err != nil {

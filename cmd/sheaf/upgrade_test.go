@@ -261,7 +261,16 @@ func TestOldAndNewProgramsMeet(t *testing.T) {
 		}
 		return v.Job
 	}
-	submit := func(program string, by *processes.Process) task.JobID { return submitFile(volunteersJob, program, by) }
+	// Releases do not know the key columns, which this program must leave out until the cluster has version 4.
+	named, _ := os.ReadFile(filepath.Join(f.Dir, volunteersJob))
+	unnamed, _, _ := strings.Cut(string(named), "columns:")
+	jobFiles := map[string]string{self: volunteersJob, old: "examples/means/released.yaml"}
+	if err := os.WriteFile(filepath.Join(f.Dir, jobFiles[old]), []byte(unnamed), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	submit := func(program string, by *processes.Process) task.JobID {
+		return submitFile(jobFiles[program], program, by)
+	}
 	turn := func(p *processes.Process, program string) {
 		t.Helper()
 		interruptAndWait(p)

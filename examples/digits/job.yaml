@@ -18,3 +18,4 @@ reduce:
   program: rank.wasm
   fan_in: 16
 collect: files
+columns: [hidden, rate, decay, seed, train_accuracy, test_accuracy, loss]

@@ -10,3 +10,4 @@ check: {proof: verify.wasm}
 limits: {work: 20G, memory: 64MiB, output: 1MiB, wall: 10m, deadline: 30m}
 seed: 1
 collect: concat
+columns: [number, factor*]

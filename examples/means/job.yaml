@@ -12,3 +12,4 @@ reduce:
   program: means.wasm
   fan_in: 8
 collect: files
+columns: [digit, count, pixel*]

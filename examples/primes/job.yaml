@@ -13,3 +13,4 @@ reduce:
   program: sum.wasm
   fan_in: 16
 collect: concat
+columns: [from, to, primes, twins]

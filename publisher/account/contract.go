@@ -51,17 +51,18 @@ func (a *Account) requireMeter(ctx context.Context, meter uint16, lacks string) 
 	return fmt.Errorf("the cluster does not support %s; ask its operator to upgrade it, or use sheaf job run", lacks)
 }
 
-// fit handles a cluster that is too old for input columns, trusted sites, version 2 of images, or task.Setup. If the jobs can do without
+// fit handles a cluster that is too old for input columns, names of columns, trusted sites, version 2 of images, or task.Setup. If the jobs can do without
 // these, it changes them to what an older Sheaf would have submitted. Otherwise it refuses them.
 func (a *Account) fit(ctx context.Context, blobs *[]publisher.Blob, versions []publisher.Version, needsSetup bool, say sayFunc, jobs []*task.JobSpec) error {
 	images := slices.ContainsFunc(versions, func(v publisher.Version) bool { return task.IsImage2(v.Meter) })
-	var sites, setup, columns, workspace bool
+	var sites, setup, columns, names, workspace bool
 	for _, job := range jobs {
 		sites = sites || job.Check.TrustedSites
 		setup, workspace = setup || job.Setup != nil, workspace || job.Setup.HasWorkspace()
 		columns = columns || len(job.Split.InputColumns()) > 0
+		names = names || len(job.Columns) > 0
 	}
-	if !sites && !images && !setup && !columns {
+	if !sites && !images && !setup && !columns && !names {
 		return nil
 	}
 	cluster, err := a.View(ctx)
@@ -74,6 +75,12 @@ func (a *Account) fit(ctx context.Context, blobs *[]publisher.Blob, versions []p
 	if workspace && !cluster.Samples { // likewise
 		return errors.New("the cluster does not support results, checkpoint, progress, limits.cores, limits.scratch, or more than 4 GiB of memory " +
 			"or 2 GiB of inputs yet; ask its operator to upgrade it, or use sheaf job run")
+	}
+	if names && !cluster.Samples { // likewise
+		say("This cluster cannot store the names of columns yet. To name them in a table, use --columns.")
+		for _, job := range jobs {
+			job.Columns = nil
+		}
 	}
 	if sites && !cluster.Sites {
 		return errors.New("the cluster does not support trusted sites yet; ask its operator to upgrade it, or submit without --trusted-sites and check.trusted_sites")

@@ -53,7 +53,7 @@ func TestImagesOnAnOldCluster(t *testing.T) {
 	if _, err := a.Submit(t.Context(), plan(", image_version: 2"), 0, t.Logf); err == nil || !strings.Contains(err.Error(), "does not support image version 2") {
 		t.Errorf("got %v, want a refusal", err)
 	}
-	got, want, warned := plan(""), plan(", image_version: 1"), false
+	got, want, warned := plan(", columns: [a]"), plan(", image_version: 1"), false
 	err = a.fit(t.Context(), &got.Blobs, got.Versions, false, func(string, ...any) { warned = true }, []*task.JobSpec{&got.Spec})
 	if err != nil || !warned || !reflect.DeepEqual(got.Spec, want.Spec) {
 		t.Errorf("got %+v, %v, warned: %t; want %+v with a warning", got.Spec, err, warned, want.Spec)

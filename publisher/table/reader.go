@@ -27,7 +27,7 @@ const (
 // counts.
 type Reader struct {
 	Pattern *regexp.Regexp // if set, its groups are the values, and nothing else is
-	Columns []string       // names for columns that have none; otherwise value, or value1, value2, …
+	Columns []string       // names for columns that have none; otherwise the job's, or else value, or value1, value2, …
 	Lines   bool           // keep each line of results, not only the last
 	Stdout  bool           // keep all that was printed, too
 }
@@ -98,6 +98,9 @@ func withStreams(result Result, files task.OutputList, open func(file int) (io.R
 }
 
 func (r Reader) parse(row *Row, text string) {
+	if r.Columns == nil && row.Spec != nil {
+		r.Columns = row.Spec.Columns
+	}
 	all := records(text)
 	if r.Pattern != nil {
 		all = r.matches(text)
@@ -163,9 +166,12 @@ func (r Reader) matches(text string) iter.Seq[record] {
 	}
 }
 
-// column names the i-th of n values that came without names.
+// column names the i-th of n values that came without names. A last name such as x* stands for x1, x2 and so on.
 func (r Reader) column(i, n int) string {
+	last := len(r.Columns) - 1
 	switch {
+	case last >= 0 && i >= last && strings.HasSuffix(r.Columns[last], "*"):
+		return strings.TrimSuffix(r.Columns[last], "*") + strconv.Itoa(i-last+1)
 	case i < len(r.Columns):
 		return r.Columns[i]
 	case n <= 1:
