@@ -34,6 +34,10 @@ type Profile struct {
 	Logo        task.Digest `json:"logo,omitzero" msgpack:"l"`                  // of the file at PathLogo; missing if there is none
 	News        []NewsItem  `json:"news,omitempty" msgpack:"w,omitempty"`       // newest first
 	Changed     task.Millis `json:"changed_ms,omitempty" msgpack:"t,omitempty"` // rises with each change
+
+	// The addresses of the operator's privacy notice and terms of use. Briefings leave them out.
+	Privacy string `json:"privacy,omitempty" msgpack:"-"`
+	Terms   string `json:"terms,omitempty" msgpack:"-"`
 }
 
 // NewsItem is an announcement by a cluster's operator.
@@ -65,6 +69,8 @@ type SetProfile struct {
 	Contact     *string `msgpack:"c,omitempty"`
 	Logo        []byte  `msgpack:"l,omitempty"` // a PNG or JPEG file; empty keeps the logo
 	RemoveLogo  bool    `msgpack:"r,omitempty"`
+	Privacy     *string `msgpack:"p,omitempty" since:"4"`
+	Terms       *string `msgpack:"t,omitempty" since:"4"`
 }
 
 // ChangeNews either posts or removes one news item. Posting drops the oldest item if there are already MaxNews.
@@ -150,6 +156,12 @@ func (p Profile) Sanitized() Profile {
 	clean := Profile{Name: lineOrEmpty(p.Name, MaxNameLength), Institution: lineOrEmpty(p.Institution, MaxTitleLength), Logo: p.Logo, Changed: p.Changed}
 	if ContactURL(p.Contact) != "" {
 		clean.Contact = p.Contact
+	}
+	if CheckURL(p.Privacy) == nil {
+		clean.Privacy = p.Privacy
+	}
+	if CheckURL(p.Terms) == nil {
+		clean.Terms = p.Terms
 	}
 	for _, item := range p.News[:min(len(p.News), MaxNews)] {
 		if item.Check() == nil {

@@ -20,6 +20,8 @@ type Profile struct {
 	News        []protocol.NewsItem `msgpack:"w,omitempty"` // newest first
 	LastNews    uint32              `msgpack:"p,omitempty"` // the highest ID so far
 	Changed     task.Millis         `msgpack:"t,omitempty"`
+	Privacy     string              `msgpack:"v,omitempty" since:"4"`
+	Terms       string              `msgpack:"u,omitempty" since:"4"`
 }
 
 // Name returns the name that the operator chose for the cluster, or "".
@@ -27,13 +29,16 @@ func (c *Cluster) Name() string { return c.Profile.Name }
 
 // Public returns the profile as clients see it. The caller must not modify its news.
 func (p *Profile) Public() protocol.Profile {
-	return protocol.Profile{Name: p.Name, Institution: p.Institution, Contact: p.Contact, Logo: p.Logo.Sum(), News: p.News, Changed: p.Changed}
+	return protocol.Profile{
+		Name: p.Name, Institution: p.Institution, Contact: p.Contact, Privacy: p.Privacy, Terms: p.Terms,
+		Logo: p.Logo.Sum(), News: p.News, Changed: p.Changed,
+	}
 }
 
 // touch records a change. Unlike a counter, the time does not repeat after a backup is restored.
 func (p *Profile) touch(now task.Millis) { p.Changed = max(now, p.Changed+1) }
 
-// SetProfile changes the cluster's name, institution, contact or logo.
+// SetProfile changes the cluster's name, institution, contact, logo, privacy notice or terms.
 type SetProfile struct {
 	Request `msgpack:"q"`
 	Change  protocol.SetProfile `msgpack:"c"`
@@ -47,6 +52,8 @@ func (c *SetProfile) apply(s *State) Answer {
 	p.Name = givenOr(c.Change.Name, p.Name)
 	p.Institution = givenOr(c.Change.Institution, p.Institution)
 	p.Contact = givenOr(c.Change.Contact, p.Contact)
+	p.Privacy = givenOr(c.Change.Privacy, p.Privacy)
+	p.Terms = givenOr(c.Change.Terms, p.Terms)
 	if c.Change.RemoveLogo {
 		p.Logo = nil
 	}

@@ -15,7 +15,8 @@ import (
 
 // checkCluster checks a change to the cluster's profile.
 func checkCluster(p *protocol.SetProfile) error {
-	err := cmp.Or(tidyLine("name", p.Name, protocol.MaxNameLength), tidyLine("institution", p.Institution, protocol.MaxTitleLength), tidyContact(p.Contact))
+	err := cmp.Or(tidyLine("name", p.Name, protocol.MaxNameLength), tidyLine("institution", p.Institution, protocol.MaxTitleLength),
+		tidyContact(p.Contact), tidyOptionalURL(p.Privacy), tidyOptionalURL(p.Terms))
 	if err == nil && len(p.Logo) > 0 {
 		err = checkPicture(p.Logo)
 	}
@@ -96,6 +97,13 @@ func tidyContact(contact *string) error {
 		return nil
 	}
 	return protocol.Refuse(protocol.CodeInvalid, "contact: %.80q is not an email address or a web address; expected one like help@example.org or https://example.org/help", *contact)
+}
+
+func tidyOptionalURL(address *string) error {
+	if address == nil || *address == "" {
+		return nil
+	}
+	return tidyURL(address)
 }
 
 // tidyURL percent-encodes accents and angle brackets, which occur in the addresses of wiki pages and older DOIs.

@@ -22,6 +22,8 @@ type ClusterCommand struct {
 	Institution *string `help:"Who runs the cluster." placeholder:"TEXT"`
 	Contact     *string `help:"A public email address or web address for questions." placeholder:"ADDRESS"`
 	Logo        *string `help:"A PNG or JPEG file. A large picture is scaled down." placeholder:"FILE"`
+	Privacy     *string `help:"The address of your privacy notice." placeholder:"URL"`
+	Terms       *string `help:"The address of your terms of use." placeholder:"URL"`
 	operate.Flags
 }
 
@@ -39,16 +41,21 @@ func (c *ClusterCommand) Run(a *app) error {
 	a.Item("Institution", "%s", cmp.Or(p.Institution, "not set"))
 	a.Item("Contact", "%s", cmp.Or(p.Contact, "not set"))
 	a.Item("Logo", "%s", logo)
+	a.Item("Privacy", "%s", cmp.Or(p.Privacy, "not set"))
+	a.Item("Terms", "%s", cmp.Or(p.Terms, "not set"))
 	a.Item("News", "%s", terminal.Plural(len(p.News), "item"))
 	return nil
 }
 
 // apply makes the changes that the flags ask for, if any, and returns the profile.
 func (c *ClusterCommand) apply(a *app) (_ protocol.Profile, err error) {
-	if cmp.Or(c.Name, c.Institution, c.Contact, c.Logo) == nil {
+	if cmp.Or(c.Name, c.Institution, c.Contact, c.Logo, c.Privacy, c.Terms) == nil {
 		return readProfile(a, &c.Flags)
 	}
-	change := protocol.SetProfile{Name: c.Name, Institution: c.Institution, Contact: c.Contact, RemoveLogo: c.Logo != nil && *c.Logo == ""}
+	change := protocol.SetProfile{
+		Name: c.Name, Institution: c.Institution, Contact: c.Contact, Privacy: c.Privacy, Terms: c.Terms,
+		RemoveLogo: c.Logo != nil && *c.Logo == "",
+	}
 	if c.Logo != nil && !change.RemoveLogo {
 		change.Logo, err = picture.Load(*c.Logo)
 		if err != nil {

@@ -27,7 +27,7 @@ type Command struct {
 	Add         addCommand               `cmd:"" help:"Wait until a new coordinator can vote, or cancel a coordinator's removal."`
 	Remove      removeCommand            `cmd:"" help:"Remove a coordinator permanently, after copying its data."`
 	Transfer    transferCommand          `cmd:"" help:"Transfer leadership to another coordinator."`
-	Profile     profiles.ClusterCommand  `cmd:"" help:"Show or set the cluster's name, institution, contact and logo."`
+	Profile     profiles.ClusterCommand  `cmd:"" help:"Show or set the cluster's name, institution, contact, logo and legal links."`
 	News        profiles.NewsCommand     `cmd:"" help:"List, post and remove the cluster's news."`
 	Keys        keysCommand              `cmd:"" help:"List, add, remove and replace the keys of operators."`
 	Publishers  publishersCommand        `cmd:"" help:"Show or choose who may publish programs and submit jobs."`
