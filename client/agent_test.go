@@ -318,6 +318,29 @@ func TestEnrolsAndComputes(t *testing.T) {
 	})
 }
 
+// Outputs are in the report or in files, depending on their size.
+func TestOutputsOfTasksThatSucceeded(t *testing.T) {
+	story(t, func(w *world) {
+		var sizes sync.Map
+		w.change = func(c *client.Config) {
+			c.Succeeded = func(s client.Subject, output func(string, int64) []byte) {
+				sizes.Store(s.Attempt, len(output("stdout", 1<<20)))
+				if output("stdout", 4) != nil || output("out/missing", 1<<20) != nil {
+					t.Error("got an output that is too large or missing")
+				}
+			}
+		}
+		small, large, trap := w.c.task(w.program, nil, "say", "1s", "hello"), w.c.task(w.program, nil, "large"), w.c.task(w.program, nil, "trap")
+		w.start()
+		w.untilReported(small, large, trap)
+		for id, want := range map[task.AttemptID]any{small: 5, large: 260_000, trap: nil} {
+			if got, _ := sizes.Load(id); got != want {
+				t.Errorf("attempt %d: got %v bytes, want %v", id, got, want)
+			}
+		}
+	})
+}
+
 // A machine that is started again is the same to the cluster.
 func TestSecondStart(t *testing.T) {
 	story(t, func(w *world) {

@@ -190,6 +190,9 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 		if took, known := paceOf(&h.attempt.Task, went, result.Report.Work, saved); known {
 			r.learned.paces.Note(took)
 		}
+		if r.cfg.Succeeded != nil && result.Report.Exit == 0 {
+			r.cfg.Succeeded(h.subject(), func(name string, most int64) []byte { return r.outputs.read(&result.Report, name, most) })
+		}
 		return r.finish(h, result, EventComputed, text)
 	case stopped:
 		h.stage = plan.StageReady

@@ -81,6 +81,10 @@ type Config struct {
 	// not.
 	Returns func() bool
 
+	// Succeeded is called on Run's goroutine when a task exits with 0, and may be nil. During the call, output returns
+	// one of the task's outputs, or nil if that is missing or has more than most bytes. The caller must not modify it.
+	Succeeded func(s Subject, output func(name string, most int64) []byte)
+
 	// RunsNative reports whether the sandbox can run native programs. It is asked at each exchange while the owner allows
 	// any, since consent may come at any time. If it is nil, the platform from Sense decides.
 	RunsNative func() bool

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -111,6 +112,20 @@ func onDisk(r *protocol.Report) []task.OutputFile {
 		return nil
 	}
 	return list
+}
+
+// read returns one of a report's outputs, or nil if it is missing or has more than most bytes.
+func (o *outputs) read(r *protocol.Report, name string, most int64) []byte {
+	list, _ := task.DecodeOutputList(r.Outputs) // the report of a dispute has none
+	i := slices.IndexFunc(list, func(f task.OutputFile) bool { return f.Name == name })
+	switch {
+	case i < 0 || list[i].Size > most:
+		return nil
+	case len(r.Inline) > 0:
+		return r.Inline[i]
+	}
+	content, _ := os.ReadFile(o.path(list[i].Digest)) // the upload reports any error
+	return content
 }
 
 type spool struct {

@@ -124,6 +124,7 @@ func configure(order js.Value) (client.Config, error) {
 		Random:    mathrand.New(mathrand.NewPCG(mathrand.Uint64(), mathrand.Uint64())),
 		Logger:    slog.New(slog.DiscardHandler), // the page shows what matters
 		Observe:   observe,
+		Succeeded: sendPreview,
 		Farewell:  func(request []byte) { tell("farewell", browser.Array(request)) },
 	}, err
 }

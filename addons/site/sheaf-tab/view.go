@@ -8,8 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/site/preview"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/internal/platform/browser"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
@@ -73,6 +75,14 @@ func runningTask(t *client.TaskStatus) map[string]any {
 		shown["done"] = float64(t.Running) / float64(t.Running+left)
 	}
 	return shown
+}
+
+func sendPreview(s client.Subject, output func(name string, most int64) []byte) {
+	if line, png := preview.Of(output); line != "" || png != nil {
+		shown := subject(s)
+		shown["line"], shown["png"] = line, browser.Array(png)
+		tell("preview", shown)
+	}
 }
 
 func sendTotals(t *protocol.Totals) {

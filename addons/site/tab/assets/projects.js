@@ -1,6 +1,7 @@
 // Shows a card for each project that the tab works for, with its running tasks. Cards and rows outlast their tasks:
 // otherwise short tasks would make the page flicker, and nobody could read a description.
 import { count, find, link, make, setText, span } from "./dom.js";
+import { Preview } from "./preview.js";
 
 /**
  * @typedef {{project: string, title: string, job: string, index: number, seconds?: number, done?: number, compiling?: boolean}} Task
@@ -51,13 +52,14 @@ class Card {
   #list = make("ul", { ariaLabel: "Running tasks" });
   /** @type {Row[]} */
   #rows = [];
+  preview = new Preview();
 
   /** @param {Project} project */
   constructor(project) {
     const picture = make("img", { src: project.picture, alt: "", onerror: () => picture.remove() });
     this.#name.setAttribute("href", `/projects/${project.project}`);
     const name = make("h2", { dir: "auto" }, this.#name);
-    this.element = make("article", { className: "panel story" }, picture, name, this.#description, this.#people, this.#list);
+    this.element = make("article", { className: "panel story" }, picture, name, this.#description, this.#people, this.#list, this.preview.element);
     this.#addRow(project);
   }
 
@@ -85,6 +87,9 @@ class Card {
 /** @type {Map<string, Card>} by project, oldest first */
 const cards = new Map();
 
+/** @type {Map<string, import("./preview.js").Output>} The latest output of each project. It can arrive before the card is made. */
+export const outputs = new Map();
+
 /** @type {(projects: Project[], tasks: Task[], cores: number) => void} */
 export function showProjects(projects, tasks, cores) {
   for (const project of projects.filter((p) => !cards.has(p.project))) {
@@ -95,9 +100,11 @@ export function showProjects(projects, tasks, cores) {
   for (const [name, card] of cards) {
     const project = projects.find((p) => p.project === name);
     card.update(project, tasks.filter((task) => task.project === name), cores);
+    card.preview.update(outputs.get(name));
     if (!project && cards.size > maxCards) {
       card.element.remove();
       cards.delete(name);
+      outputs.delete(name);
     }
   }
 }

@@ -1,6 +1,6 @@
 // Shows what the tab does, in the section that templates/tab.html in addons/site/web has laid out.
 import { count, find, link, make, plural, section, show, span } from "./dom.js";
-import { showProjects } from "./projects.js";
+import { outputs, showProjects } from "./projects.js";
 
 const start = find("tab-start", HTMLButtonElement), stop = find("tab-stop", HTMLButtonElement), about = find("tab-about", HTMLElement);
 const allProjects = [...about.childNodes], title = document.title;
@@ -10,6 +10,8 @@ const wattsPerCore = 10;
 const mostSquares = 600, mostResults = 5;
 
 let beganAt = 0, delivered = 0, running = false, slots = 1;
+/** Why the cluster last had no task for this tab. The next result shows that this is out of date. */
+let passedBy = "";
 /** @type {Map<number, string>} why attempts brought no result, until they are reported */
 const givenBack = new Map();
 
@@ -82,10 +84,12 @@ function log(...parts) {
 /** @param {Task & {kind: string, text: string, attempt: number, accepted: boolean}} event */
 function showEvent(event) {
   if (event.kind === "failed") return void givenBack.set(event.attempt, event.text);
+  if (event.kind === "passed_by") passedBy = event.text;
   if (event.kind !== "acknowledged") return note(event.text);
   const why = givenBack.get(event.attempt), taken = event.accepted && why === undefined;
   givenBack.delete(event.attempt);
   if (taken) show("delivered", count(++delivered));
+  if (taken && find("tab-note", HTMLElement).textContent === passedBy) note("");
   const fate = taken ? "delivered" : why === undefined ? "not needed any more" : `given back (${why})`;
   log(`Task ${count(event.index)} of `, link(`/jobs/${event.job}`, event.title), `: ${fate}`);
   const harvest = find("tab-harvest", HTMLElement);
@@ -94,9 +98,9 @@ function showEvent(event) {
 }
 
 /** @param {Record<string, any>} message of addons/site/sheaf-tab */
-export function hear({ status, event, key, failed, restarted, taskRestarted }) {
+export function hear({ status, event, preview, key, failed, restarted, taskRestarted }) {
   if (status && running) {
-    const projects = status.projects.map((/** @type {Task} */ task) => task.project);
+    const projects = status.projects.map((/** @type {import("./projects.js").Project} */ p) => p.projectTitle ? `“${p.projectTitle}”` : p.project);
     const whom = projects.length === 1 ? projects[0] : plural(projects.length, "project");
     show("state", status.paused ? "Paused" : projects.length > 0 ? `Computing for ${whom}` : "Waiting for work");
     show("reason", status.paused ? "" : status.reason);
@@ -113,6 +117,7 @@ export function hear({ status, event, key, failed, restarted, taskRestarted }) {
   }
   if (taskRestarted) log("Restarted a task that stopped responding.");
   if (event) showEvent(event);
+  if (preview) outputs.set(preview.project, preview);
   if (key) {
     const place = find("tab-save", HTMLElement);
     place.querySelector("a")?.setAttribute("href", URL.createObjectURL(new Blob([key], { type: "application/octet-stream" })));
