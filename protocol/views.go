@@ -355,8 +355,9 @@ type TaskCounts struct {
 
 // RunningView says how far a job is.
 type RunningView struct {
-	Job    task.JobID   `json:"job"`
-	Levels []LevelCount `json:"levels"` // those opened so far
+	Job     task.JobID   `json:"job"`
+	Project string       `json:"project"`
+	Levels  []LevelCount `json:"levels"` // those opened so far
 }
 
 // LevelCount says how far a level of a job is.

@@ -13,8 +13,10 @@ try {
 
   await lab.coordinators();
   const volunteer = lab.client("volunteer", "--allow", "all", "--page", `127.0.0.1:${await freePort()}`);
+  await lab.run("project", "create", "primes", "--title", "The search for twin primes", "--people", "the number theory group",
+    "--description", "Do pairs of primes such as 11 and 13 ever run out? Nobody knows. We count them in ever larger ranges, to test a prediction from 1923.");
   await lab.submit({
-    name: "primes", program: join(root, "examples/primes/count.wasm"), args: ["{from}", "{to}"],
+    name: "primes", project: "primes", program: join(root, "examples/primes/count.wasm"), args: ["{from}", "{to}"],
     split: { range: { from: 0, to: 2e9, step: 5e6 } }, limits: { memory: "64MiB" }, check: { replicate: 2 },
   });
   const profile = await lab.profile({ viewport: { width: 960, height: 640 } });

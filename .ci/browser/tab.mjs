@@ -51,15 +51,40 @@ const storedFiles = (tab) => tab.evaluate(async () => {
   return answer(db.transaction("names").objectStore("names").getAllKeys()).finally(() => db.close());
 });
 
+// For assembling WebAssembly modules.
+const number = (n) => [0, 7, 14, 21].map((shift) => n >> shift & 127 | (shift < 21 ? 128 : 0));
+const sized = (...parts) => {
+  const content = Buffer.concat(parts.map((part) => Buffer.from(part)));
+  return Buffer.concat([Buffer.from(number(content.length)), content]);
+};
+const section = (id, ...parts) => Buffer.concat([Buffer.of(id), sized(...parts)]);
+const [i32, i64, func, constant, constant64, load, call, drop, end] = [0x7f, 0x7e, 0x60, 0x41, 0x42, 0x28, 0x10, 0x1a, 0x0b];
+
+/** A program that prints a line, and writes a file to /out/preview.png. */
+function drawingModule(line, file) {
+  const path = "preview.png", [opened, pathAt, lineAt, fileAt, out, create] = [16, 32, 64, 1024, 4, 1], data = Buffer.alloc(fileAt + file.length);
+  [lineAt, data.write(line, lineAt), fileAt, file.copy(data, fileAt)].forEach((n, i) => data.writeUInt32LE(n, 4 * i));
+  data.write(path, pathAt);
+  const push = (...values) => values.flatMap((n) => [constant, n]), wasi = sized("wasi_snapshot_preview1");
+  return Buffer.concat([
+    Buffer.from("\0asm\x01\0\0\0"),
+    section(1, [3, func, 4, i32, i32, i32, i32, 1, i32, func, 9, i32, i32, i32, i32, i32, i64, i64, i32, i32, 1, i32, func, 0, 0]),
+    section(2, [2], wasi, sized("fd_write"), [0, 0], wasi, sized("path_open"), [0, 1]),
+    section(3, [1, 2]),
+    section(5, [1, 0, 1]),
+    section(7, [2], sized("memory"), [2, 0], sized("_start"), [0, 2]),
+    section(10, [1], sized(
+      [0], push(1, 0, 1, 20), [call, 0, drop],
+      push(out, 0, pathAt, path.length, create), [constant64, 0x7f, constant64, 0], push(0, opened), [call, 1, drop],
+      push(opened), [load, 2, 0], push(8, 1, 20), [call, 0, drop, end],
+    )),
+    section(11, [1, 0, constant, 0, end], sized(data)),
+  ]);
+}
+
 /** A program with 40 MiB of data, which prints the end of it. */
 function largeModule() {
-  const number = (n) => [0, 7, 14, 21].map((shift) => n >> shift & 127 | (shift < 21 ? 128 : 0));
-  const sized = (...parts) => {
-    const content = Buffer.concat(parts.map((part) => Buffer.from(part)));
-    return Buffer.concat([Buffer.from(number(content.length)), content]);
-  };
-  const section = (id, ...parts) => Buffer.concat([Buffer.of(id), sized(...parts)]);
-  const [i32, func, constant, call, drop, end] = [0x7f, 0x60, 0x41, 0x10, 0x1a, 0x0b], data = Buffer.alloc(40 << 20, "a large program\n");
+  const data = Buffer.alloc(40 << 20, "a large program\n");
   data.writeUInt32LE(data.length - 16, 0);
   data.writeUInt32LE(16, 4);
   return Buffer.concat([
@@ -135,6 +160,45 @@ const stories = {
     check(await until("the farewell", async () => await online(lab) === 0, 15), "a stopped tab is not online");
     check(tab.errors.length === 0, `the browser has logged no error ${tab.errors.join("; ")}`);
     await picture("stopped");
+  },
+
+  // A passer-by clicks a project's button on the front page, and sees what the tab has computed.
+  async passing(lab) {
+    await lab.coordinators(1);
+    const title = "A long title about the search for pulsars ".repeat(3).slice(0, 120).trim(), line = "Found <b>two</b> pulsars";
+    await lab.run("operator", "profile", "--name", "The Northern Universities' Grid for Volunteer Computing", "--institution", title, "--account", "n1/operator.key");
+    const other = await lab.submit(primes("other", 1, 1000));
+    await lab.run("project", "create", "stars", "--title", title, "--people", title, "--description", "Where are they? ".repeat(60));
+    const png = Buffer.from(await (await fetch(`${lab.nodes[0].url}/v1/projects/stars/picture`)).arrayBuffer());
+    const submit = (name, project, file) => {
+      writeFileSync(join(lab.dir, `${name}.wasm`), drawingModule(`# ${line}\n`, file));
+      return lab.submit(primes(name, 1, 1, { project, program: `${name}.wasm`, contract: "w1" }));
+    };
+    await submit("drawing", "stars", png);
+    await sleep(1000); // the front page is cached that long
+
+    const tab = await lab.open(await lab.profile({ viewport: phone.viewport }), "/"), button = tab.locator("[data-starts][href$=stars]");
+    await look(tab, "front");
+    await tab.setViewportSize(phone.viewport);
+    const box = await tab.locator("[data-starts]").first().boundingBox();
+    check(box.y + box.height <= phone.viewport.height, `the first project's button is on a phone's first screen: it ends at ${Math.round(box.y + box.height)} px`);
+    await button.evaluate((link) => link.click());
+    await until("the button on /give", () => tab.locator("#tab-start").isEnabled());
+    await sleep(1000);
+    check(await tab.locator("#tab-start").isVisible(), "a script's click starts nothing");
+    await tab.goto(lab.nodes[0].url);
+    await button.click();
+    await until("the task's line", async () => await tab.locator(".preview samp").textContent() === line);
+    check(await tab.locator(".preview canvas").evaluate((canvas) => !canvas.hidden && canvas.width === 192), "one click computes, and shows the task's picture and its line as text");
+    check((await other.view()).levels[0].begun === 0, "only that project is computed");
+    await look(tab, "preview");
+    await submit("damaged", "stars", png.subarray(0, 40));
+    check(await until("no picture", () => tab.locator(".preview canvas").isHidden()), "a damaged picture is not shown");
+    await lab.submit(single("endless", "lab/kernels/sha256.wasm", ["1000000000"], { project: "stars" }));
+    check(await until("a title", async () => await tab.shows("state") === `Computing for “${title}”`), "the heading has the project's title");
+    await tab.reload();
+    await sleep(1000);
+    check(await tab.locator("#tab-start").isVisible(), "the click counts only once");
   },
 
   // Pending credit becomes the team's when a second volunteer confirms the results.

@@ -56,7 +56,7 @@ volunteering() {
   for browser in chromium firefox; do
     step "tabs in $browser"
     tabs --browser "$browser" first --within 10 --pictures "$OUTPUT"
-    tabs --browser "$browser" click team closing silence asleep walls accounts storage large battery failover saved
+    tabs --browser "$browser" passing click team closing silence asleep walls accounts storage large battery failover saved
   done
 }
 

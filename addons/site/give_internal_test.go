@@ -9,7 +9,9 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/addon"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/lab/fakenode"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
 )
 
 type fakeNode struct {
@@ -37,6 +39,15 @@ func TestLinksOutlastTheListOfProjects(t *testing.T) {
 		}
 		if got := page.(web.Give).Tab; got.Unknown() != want.unknown || len(got.Projects) != want.listed {
 			t.Errorf("%s: unknown %v, %d listed, want %+v", name, got.Unknown(), len(got.Projects), want)
+		}
+	}
+}
+
+func TestProjectsThatAVisitorCanHelpComeFirst(t *testing.T) {
+	guest := protocol.ProjectView{Class: charter.Guest}
+	for want, p := range []web.Project{{Running: 1}, {Running: 1, NeedsClient: true}, {Running: 9, ProjectView: guest}, {}} {
+		if got := rank(p); got != want {
+			t.Errorf("%+v has the rank %d, want %d", p, got, want)
 		}
 	}
 }

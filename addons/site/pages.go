@@ -16,11 +16,13 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
 )
 
 // How many rows pages show.
 const (
 	maxLatestJobs   = 8 // on the first page
+	maxFeatured     = 5 // projects on the first page
 	maxJobsShown    = 100
 	maxProjects     = 200
 	maxSheavesShown = 50
@@ -35,7 +37,7 @@ func (s *Site) overviewPage(r *http.Request, top web.Top) (web.Page, error) {
 	page := s.first.Get(views.FreshFor, func() (p web.Overview) {
 		p.Jobs, _ = s.Views.LatestJobs(context.WithoutCancel(r.Context()), maxLatestJobs, 0)
 		s.Node.View(func(v *state.State) {
-			p.Projects, _ = listProjects(v, maxLatestJobs)
+			p.Projects, _ = listProjects(v, maxFeatured)
 			p.Spread = v.Cluster().Spread
 		})
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), hoursWithin) // others wait for the same page
@@ -47,13 +49,28 @@ func (s *Site) overviewPage(r *http.Request, top web.Top) (web.Page, error) {
 		return p
 	})
 	page.Top, page.Now = top, s.summary.Overview()
+	page.Titles = s.titles(page.Jobs)
 	return page, nil
 }
 
 func (s *Site) jobsPage(r *http.Request, top web.Top) (web.Page, error) {
 	page := web.Jobs{Top: top}
 	page.Jobs, page.More = s.Views.LatestJobs(r.Context(), maxJobsShown, 0)
+	page.Titles = s.titles(page.Jobs)
 	return page, nil
+}
+
+// titles returns the titles of the jobs' projects, by name.
+func (s *Site) titles(jobs []protocol.JobView) map[string]string {
+	titles := map[string]string{}
+	s.Node.View(func(v *state.State) {
+		for _, j := range jobs {
+			if id, ok := v.ProjectByName(j.Project); ok {
+				titles[j.Project] = v.Project(id).Profile.Sanitized().Title
+			}
+		}
+	})
+	return titles
 }
 
 func (s *Site) jobPage(r *http.Request, top web.Top) (web.Page, error) {
@@ -81,7 +98,7 @@ func (s *Site) jobPage(r *http.Request, top web.Top) (web.Page, error) {
 	return page, err
 }
 
-// listProjects returns up to most projects, those with running jobs first, and the number left out.
+// listProjects returns up to most projects, and the number left out. Those that a visitor can help now come first.
 func listProjects(v *state.State, most int) (all []web.Project, more int) {
 	running, ended := map[task.ProjectID]int{}, map[task.ProjectID]int{}
 	for l, n := range v.Archive.Listed() {
@@ -91,15 +108,41 @@ func listProjects(v *state.State, most int) (all []web.Project, more int) {
 			ended[l.Project] += n
 		}
 	}
+	native := onlyNative(v)
 	for id := range v.Projects() {
 		one := projectOf(v, id)
-		one.Running, one.Ended = running[id], ended[id]
+		one.Running, one.Ended, one.NeedsClient = running[id], ended[id], native[id]
 		all = append(all, one)
 	}
 	slices.Reverse(all)
-	slices.SortStableFunc(all, func(a, b web.Project) int { return cmp.Compare(min(b.Running, 1), min(a.Running, 1)) })
+	slices.SortStableFunc(all, func(a, b web.Project) int { return cmp.Compare(rank(a), rank(b)) })
 	shown := min(len(all), most)
 	return all[:shown], len(all) - shown
+}
+
+// rank orders projects. Anybody can be a guest, so a guest's project never displaces a busy one that was vouched for.
+func rank(p web.Project) int {
+	switch {
+	case p.Running == 0:
+		return 3
+	case p.Class == charter.Guest:
+		return 2
+	case p.NeedsClient:
+		return 1
+	}
+	return 0
+}
+
+// onlyNative reports, for each project with running jobs, whether all of them use native programs.
+func onlyNative(v *state.State) map[task.ProjectID]bool {
+	only := map[task.ProjectID]bool{}
+	for _, n := range v.ActiveJobs() {
+		j, spec := v.Job(n)
+		if native, seen := only[j.Project]; native || !seen {
+			only[j.Project] = task.PlatformOf(spec.Meter).Native()
+		}
+	}
+	return only
 }
 
 func projectOf(v *state.State, id task.ProjectID) web.Project {
@@ -112,7 +155,7 @@ func (s *Site) projectsPage(r *http.Request, top web.Top) (web.Page, error) {
 	if err != nil {
 		s.Logger.Debug("rendering the projects page without earlier days", "error", err)
 	}
-	page := web.Projects{Top: top}
+	page := web.Projects{Top: top, Now: s.summary.Overview()}
 	s.Node.View(func(v *state.State) {
 		page.Projects, page.More = listProjects(v, maxProjects)
 		page.Weigh(past.Days, views.Shares(v))
@@ -121,7 +164,7 @@ func (s *Site) projectsPage(r *http.Request, top web.Top) (web.Page, error) {
 }
 
 func (s *Site) projectPage(r *http.Request, top web.Top) (web.Page, error) {
-	page, name := web.ProjectPage{Top: top}, r.PathValue("project")
+	page, name := web.ProjectPage{Top: top, Now: s.summary.Overview()}, r.PathValue("project")
 	found := false
 	var id task.ProjectID
 	s.Node.View(func(v *state.State) {
@@ -130,6 +173,7 @@ func (s *Site) projectPage(r *http.Request, top web.Top) (web.Page, error) {
 			return
 		}
 		page.Project = projectOf(v, id)
+		page.Project.NeedsClient = onlyNative(v)[id]
 		for version, one := range v.Versions() {
 			_, app := v.ProgramVersion(version)
 			if app.Project != id {

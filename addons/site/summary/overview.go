@@ -26,7 +26,7 @@ func (s *Reader) Overview() protocol.OverviewView {
 			o.Energy = v.Archive.Totals().Electricity.Energy()
 			for _, n := range slices.Backward(v.Chains.Running()) {
 				if chain := views.ChainRow(v, n); len(o.Running) < maxRunningShown/2 {
-					o.Running = append(o.Running, protocol.RunningView{Job: chain.Job, Levels: []protocol.LevelCount{chain.Chain.Progress()}})
+					o.Running = append(o.Running, protocol.RunningView{Job: chain.Job, Project: chain.Project, Levels: []protocol.LevelCount{chain.Chain.Progress()}})
 				}
 			}
 			active := v.ActiveJobs()
@@ -41,7 +41,7 @@ func (s *Reader) Overview() protocol.OverviewView {
 }
 
 func runningView(v *state.State, j *state.Job) protocol.RunningView {
-	r := protocol.RunningView{Job: j.ID}
+	r := protocol.RunningView{Job: j.ID, Project: v.Project(j.Project).Name}
 	for _, id := range j.Stages {
 		st := v.Stage(id)
 		r.Levels = append(r.Levels, protocol.LevelCount{Tasks: st.Count, Begun: st.Begun(), Released: v.Released(id)})

@@ -28,6 +28,8 @@ type Top struct {
 	Stale   bool   // that node lacks more than the last moments
 
 	Problems []protocol.Problem // those that the reader may see, the most urgent first
+
+	Titles map[string]string // of the projects of the page's jobs, by name
 }
 
 type Overview struct {
@@ -47,6 +49,8 @@ type Project struct {
 	Running   int // jobs
 	Ended     int
 	Had       *Had // nil: the page does not say
+
+	NeedsClient bool // all its running jobs use native programs, which a tab cannot run
 }
 
 // Had is a project's part of what was computed lately.
@@ -88,12 +92,14 @@ func (p Projects) Weigh(days []protocol.AnnouncedDay, today protocol.SharesView)
 
 type Projects struct {
 	Top
+	Now      protocol.OverviewView
 	Projects []Project
 	More     int // that are not shown
 }
 
 type ProjectPage struct {
 	Top
+	Now      protocol.OverviewView
 	Project  Project
 	Programs []Program
 	Jobs     []protocol.JobView // newest first

@@ -30,4 +30,17 @@ func (o Overview) LatestNews() []protocol.NewsItem {
 // About returns the project's title, people and links.
 func (p Project) About() protocol.ProjectProfile { return p.Profile.Sanitized() }
 
+// Title returns what to call the project: its title, or else its name.
+func (p Project) Title() string { return cmp.Or(p.About().Title, p.Name) }
+
+// Current returns one of the project's running jobs, or nil if the overview lists none.
+func (p Project) Current(now protocol.OverviewView) *protocol.RunningView {
+	for _, job := range now.Running {
+		if job.Project == p.Name && len(job.Levels) > 0 {
+			return &job
+		}
+	}
+	return nil
+}
+
 func hostOf(url string) string { return protocol.Link{URL: url}.Host() }

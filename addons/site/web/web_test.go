@@ -90,7 +90,7 @@ func TestBarsShowWhatIsFinal(t *testing.T) {
 func TestBarsOfLargeNumbers(t *testing.T) {
 	for _, page := range []web.Page{
 		web.Job{Job: protocol.JobView{State: "running", Levels: []protocol.LevelView{{Tasks: 8e8, Released: 1e8}}}},
-		web.Projects{Projects: []web.Project{{Had: &web.Had{Part: 1e18, Whole: 8e18}}}},
+		web.Projects{Projects: []web.Project{{}}, Now: protocol.OverviewView{Running: []protocol.RunningView{{Levels: []protocol.LevelCount{{Tasks: 8e8, Begun: 1e8}}}}}},
 	} {
 		if text := write(t, page); !strings.Contains(text, `width="12.5%"`) {
 			t.Errorf("%T has no bar that is an eighth full:\n%s", page, text)
@@ -121,6 +121,43 @@ func TestOverview(t *testing.T) {
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the first page lacks %q:\n%s", want, page)
+		}
+	}
+}
+
+func TestProjectsComeFirst(t *testing.T) {
+	stars := web.Project{ProjectView: protocol.ProjectView{Name: "stars", Description: "Where are they?", Profile: &protocol.ProjectProfile{Title: "Pulsars"}}}
+	now := protocol.OverviewView{Running: []protocol.RunningView{
+		{Project: "other", Levels: []protocol.LevelCount{{Tasks: 9}}}, {Project: "stars", Levels: []protocol.LevelCount{{Tasks: 40, Begun: 10}}},
+	}}
+	rest := write(t, web.Overview{Top: web.Top{Titles: map[string]string{"stars": "Pulsars"}}, Projects: []web.Project{stars}, Now: now, Jobs: []protocol.JobView{{Project: "stars"}}})
+	for _, want := range []string{"/v1/projects/stars/picture", ">Pulsars<", "Where are they?", "10</span> of 40", `"/give?project=stars"`, "Machines online", ">Pulsars<"} {
+		_, after, found := strings.Cut(rest, want)
+		if !found {
+			t.Fatalf("%q does not follow in:\n%s", want, rest)
+		}
+		rest = after
+	}
+	for _, needsClient := range []bool{false, true} {
+		stars.NeedsClient = needsClient
+		if page := write(t, web.ProjectPage{Project: stars}); strings.Contains(page, "data-starts") == needsClient {
+			t.Errorf("native programs only: %t, but the page is:\n%s", needsClient, page)
+		}
+	}
+}
+
+func TestMenuAndFooter(t *testing.T) {
+	top := web.Top{Profile: protocol.Profile{News: []protocol.NewsItem{{}}, Privacy: "https://example.org/privacy", Terms: "https://example.org/terms"}}
+	for _, page := range every(top, "x") {
+		header, rest, _ := strings.Cut(write(t, page), "</nav>")
+		if _, menu, _ := strings.Cut(header, "<nav"); strings.Count(menu, "<a ") > 5 {
+			t.Errorf("the menu of %T has more than five items:%s", page, menu)
+		}
+		_, footer, _ := strings.Cut(rest, "<footer>")
+		for _, link := range []string{"/bring", "/shares", "/partners", "/log", "/health", "/api", top.Profile.Privacy, top.Profile.Terms} {
+			if !strings.Contains(footer, `href="`+link+`"`) {
+				t.Errorf("the footer of %T does not link to %s", page, link)
+			}
 		}
 	}
 }
@@ -166,7 +203,7 @@ func TestJobPageClaimsOnlyWhatASampleShows(t *testing.T) {
 // Who brings a computation is told to ask what it costs before it is submitted.
 func TestBringNamesTheQuoteFirst(t *testing.T) {
 	page := write(t, web.Bring{Top: web.Top{URL: "http://n1.test"}})
-	quote, submit := strings.Index(page, "sheaf job quote job.yaml --server http://n1.test"), strings.Index(page, "sheaf job submit")
+	quote, submit := strings.Index(page, "sheaf job quote epidemic/sir.py"), strings.Index(page, "sheaf job submit")
 	if quote < 0 || submit < quote {
 		t.Errorf("the quote stands at %d, the submission at %d", quote, submit)
 	}

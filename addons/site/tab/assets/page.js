@@ -1,4 +1,5 @@
-// The button "Compute in this tab", on /give. Nothing is loaded or run before the visitor clicks it.
+// The button "Compute in this tab", on /give. Nothing is loaded or run before the visitor clicks it, or a project's
+// button on another page.
 import { costly, watchCosts } from "./costs.js";
 import * as credit from "./credit.js";
 import { find, section } from "./dom.js";
@@ -14,6 +15,8 @@ const iPad = navigator.userAgent.includes("Macintosh") && navigator.maxTouchPoin
 /** What decides whether the tab takes large programs. Only Chromium reports its memory, in GiB. */
 const device = { handheld: phone || iPad, deviceMemory: "deviceMemory" in navigator ? navigator.deviceMemory : Infinity };
 const maxKeyFile = 4096;
+/** Milliseconds for which a click on a project's button counts, while this page loads. */
+const clickLasts = 30_000;
 
 /** @type {Supervisor | undefined} Set while the tab computes. */
 let agent;
@@ -65,8 +68,7 @@ async function ask() {
   return waitsFor !== "";
 }
 
-start.addEventListener("click", async (event) => {
-  if (!event.isTrusted) return;
+async function begin() {
   agreed += waitsFor;
   if (await ask() || agent) return;
   try {
@@ -75,7 +77,20 @@ start.addEventListener("click", async (event) => {
   } catch (error) {
     view.note(`This browser blocks storage for this site, which the tab needs for its key and tasks (${error.message}). Allow site data, and try again.`);
   }
-});
+}
+
+/** Reports, once, whether the visitor came here by clicking a project's button (start.js in addons/site/web). */
+function cameByButton() {
+  try {
+    const click = JSON.parse(sessionStorage.getItem("sheaf click") ?? "{}");
+    sessionStorage.removeItem("sheaf click");
+    return click.href === location.href && Date.now() - click.time < clickLasts && project.value !== "";
+  } catch {
+    return false;
+  }
+}
+
+start.addEventListener("click", (event) => event.isTrusted && begin());
 stop.addEventListener("click", () => {
   view.stopping();
   agent?.stop();
@@ -121,6 +136,8 @@ cores.valueAsNumber = phone ? 1 : Math.max(1, Number(cores.max) >> 1);
 view.cores(cores.valueAsNumber);
 view.project(project.selectedOptions[0]);
 showAccount();
+const clicked = cameByButton(); // before followLink changes the address
 followLink();
 if (crossOriginIsolated && navigator.locks) start.disabled = false;
 else view.note(isSecureContext ? "This browser is too old to compute. The program below works without a browser." : "Computing in a browser requires HTTPS. The program below works without a browser.");
+if (clicked && !start.disabled) begin();
