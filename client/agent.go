@@ -171,6 +171,7 @@ func (a *Agent) openRemote() (err error) {
 	if a.remote, err = remote.Open(c); err != nil {
 		return err
 	}
+	a.remote.SetReader(a.who.Host)
 	a.downloader = remote.NewDownloader(a.remote)
 	return nil
 }

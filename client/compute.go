@@ -24,7 +24,7 @@ import (
 )
 
 func (r *run) start(ctx context.Context, h *held) {
-	ctx, h.stop = context.WithCancel(ctx)
+	ctx, h.stop = forAttempt(ctx, &h.attempt)
 	h.stage, h.began, h.gauge, h.hold = plan.StageRunning, time.Now(), &gauge{saved: r.saved.has(h.attempt.ID)}, &sandbox.Hold{}
 	r.learned.declined.Began()
 	r.tell(EventStarted, h, "")

@@ -12,7 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// span is a range of a public blob, and the digest that its bytes must have.
+// span is a range of a blob, and the digest that its bytes must have.
 type span struct {
 	digest, blob   task.Digest
 	offset, length int64  // the length of a program is remote.ToTheEnd
@@ -28,6 +28,13 @@ type SharedCache interface {
 	Put(ctx context.Context, d task.Digest, size int64, content io.Reader)
 }
 
+// privateKey marks the context of an attempt whose files must not pass through mirrors or a shared cache.
+type privateKey struct{}
+
+func forAttempt(ctx context.Context, a *protocol.Attempt) (context.Context, context.CancelFunc) {
+	return context.WithCancel(context.WithValue(ctx, privateKey{}, a.Private))
+}
+
 // worthSharing excludes small inputs, which cost a network file system more than they save.
 func (s span) worthSharing() bool { return s.length == remote.ToTheEnd || s.length >= 64<<10 }
 
@@ -40,7 +47,8 @@ func (a *Agent) take(ctx context.Context, s span) (*cached, error) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	shares, triedShared := a.cfg.Shared != nil && s.worthSharing(), false
+	private, _ := ctx.Value(privateKey{}).(bool)
+	shares, triedShared := a.cfg.Shared != nil && s.worthSharing() && !private, false
 	var transfers []*remote.Transfer
 	f, err := a.cache.take(ctx, s.digest, limit, func(have int64, w io.Writer) error {
 		first := len(transfers) == 0 && !triedShared
@@ -52,7 +60,9 @@ func (a *Agent) take(ctx context.Context, s span) (*cached, error) {
 			}
 		}
 		t := a.downloader.FromCoordinators(s.blob)
-		if first {
+		if private {
+			t = a.downloader.Privately(s.blob)
+		} else if first {
 			rules := a.Rules()
 			t = a.downloader.FromNearest(ctx, s.blob, remote.Site{Cache: rules.Cache, Region: rules.Region})
 		}

@@ -67,7 +67,7 @@ func (r *run) fetch(ctx context.Context, h *held) error {
 	if err != nil {
 		return r.fail(h, protocol.FailureAbandoned, err.Error())
 	}
-	ctx, h.stop = context.WithCancel(ctx)
+	ctx, h.stop = forAttempt(ctx, &h.attempt)
 	h.stage = plan.StageFetching
 	r.work(func() func() error {
 		b, err := r.gather(ctx, &h.attempt.Task)

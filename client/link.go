@@ -46,6 +46,12 @@ type link struct {
 
 func (r *run) call(ctx context.Context, rules plan.Rules, ask plan.Action) error {
 	switch l := &r.link; {
+	case r.remote.Invited() && r.accountKey != nil:
+		r.contact.Busy = true
+		r.work(func() func() error {
+			err := r.remote.Join(ctx, r.accountKey, r.cfg.AccountName)
+			return func() error { return r.joined(ctx, err) }
+		})
 	case l.Request != nil:
 		r.transmit(ctx)
 	case l.Owner == nil || l.Session == nil:
@@ -69,6 +75,18 @@ func (r *run) call(ctx context.Context, rules plan.Rules, ask plan.Action) error
 		}
 		x.RestMillis, l.paused = uint32(ask.Rest.Milliseconds()), !r.free
 		return r.request(ctx, protocol.PurposeExchange, x, reports, x.Want)
+	}
+	return nil
+}
+
+// joined handles the answer to an invitation.
+func (r *run) joined(ctx context.Context, err error) error {
+	r.contact.Busy, r.link.failure = false, err
+	if protocol.HasCode(err, protocol.CodeNotAllowed) || errors.Is(err, remote.ErrNotCoordinator) || errors.Is(err, remote.ErrNotTrusted) {
+		return err // waiting would not help
+	}
+	if err != nil && ctx.Err() == nil {
+		r.putOff(0, capital(err.Error())+".")
 	}
 	return nil
 }
@@ -187,6 +205,7 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 			x.Meter = task.Image3Support
 		}
 	}
+	x.Private = !rules.Lent
 	x.Brief, x.KnownJobs, x.KnownProfile = true, r.knownJobs(time.Now()), r.profile.Changed
 	queue := r.planned(time.Now())
 	x.Prefer = r.learned.shares.Prefer(&rules, &queue, want)

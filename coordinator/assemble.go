@@ -25,6 +25,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
 	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/coordinator/private"
 	"github.com/sheafgrid/sheaf/coordinator/reclaim"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -149,6 +150,8 @@ func (a *Assembly) openAPI() {
 	public, outputs := a.blobs.In(blobs.Public), a.blobs.In(blobs.Outputs)
 	rnd := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	tasks := dispatch.NewTasks(public)
+	tasks.Private = outputs
+	files := private.New(a.Node, outputs, tasks)
 	a.dispatch = dispatch.New(a.Node, outputs, tasks, rnd, logger)
 	released := archive.New(a.Node, public, outputs)
 	a.sweep = sweep.New(a.Node, public, outputs, released, tasks, logger)
@@ -164,7 +167,7 @@ func (a *Assembly) openAPI() {
 		Name: id.Node, Node: a.Node, NotYet: a.members.NotYet, Client: p.Peers.Client(), Shared: p.Networks, Patience: patience,
 	})
 	signed := requests.New(requests.Config{
-		Cluster: id.Cluster, Node: a.Node, Dispatch: a.dispatch, Members: a.members, Public: public, Archive: released, Views: reader, Forward: forwarder, LogKey: log.Key,
+		Cluster: id.Cluster, Node: a.Node, Dispatch: a.dispatch, Members: a.members, Public: public, Private: files, Archive: released, Views: reader, Forward: forwarder, LogKey: log.Key,
 		Patience: patience, Inspect: p.Inspect, Refusal: a.refusal, Logger: logger,
 	})
 	up, uploaded := p.Uploads, a.blobs.Uploads()
@@ -175,7 +178,7 @@ func (a *Assembly) openAPI() {
 	receiver := uploads.New(up)
 	signed.Upload = receiver.PutFor
 	a.api = httpapi.New(httpapi.Config{
-		Node: a.Node, Dispatch: a.dispatch, Log: log, Members: a.members, Public: public, Outputs: uploaded, DirectPublic: up.Public.Direct,
+		Node: a.Node, Dispatch: a.dispatch, Log: log, Members: a.members, Public: public, Outputs: uploaded, Private: files, DirectPublic: up.Public.Direct,
 		Views: reader, Forward: forwarder, Requests: signed, Uploads: receiver,
 		Holds: p.Public.Has, Refusal: a.refusal, Logger: logger,
 	})
@@ -187,7 +190,8 @@ func (a *Assembly) openAPI() {
 		a.hooks = p.Addons.Attach(addon.Core{
 			Cluster: id.Cluster, URL: id.URL, Dir: p.Dir, Node: a.Node, Members: a.members, Log: log, Public: public, Outputs: uploaded, Views: reader,
 			Forward: forwarder, Requests: signed, Uploads: receiver, API: a.api, OpenAPI: httpapi.OpenAPI, Refusal: a.refusal, Logger: logger,
-			ServerPin: p.Front.ServerPin, Signer: a.api.Signer, OperatorOnly: a.api.OperatorOnly, HoldBlobs: a.reclaim.Hold,
+			ServerPin: p.Front.ServerPin, Signer: a.api.Signer, Visitor: a.api.Visitor, Session: a.api.Session, TaskLog: a.dispatch.TaskLog,
+			OperatorOnly: a.api.OperatorOnly, HoldBlobs: a.reclaim.Hold,
 			Probes: addon.Probes{
 				Identity: id, Program: p.Program, Node: a.Node, Public: p.Public, Outputs: p.Outputs, HasBucket: p.Bucket != nil,
 				Backlog: a.blobs.Backlog, Collected: a.collected, Front: p.Front, Link: p.Link, Connections: p.Connections,
@@ -209,7 +213,7 @@ func (a *Assembly) route() {
 		a.api.Mount(routes)
 	}
 	a.api.Mount(answer.Routes{"POST " + protocol.PathReclaim + "{request}": a.serveReclaim})
-	api := cmp.Or[http.Handler](a.hooks.Gateway, a.api)
+	api := a.api.AdmitMembers(cmp.Or[http.Handler](a.hooks.Gateway, a.api))
 	a.outside, a.inside = http.NewServeMux(), http.NewServeMux()
 	a.outside.HandleFunc("GET /healthz", a.serveLiveness)
 	a.outside.Handle("/", api)

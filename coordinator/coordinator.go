@@ -27,6 +27,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/gate"
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
+	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/uplink"
 	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -188,7 +189,7 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 		return err
 	}
 	c.known.Store(c.members)
-	c.outside.HandleFunc("GET "+protocol.PathStorage, c.serveStorage)
+	c.outside.Handle("GET "+protocol.PathStorage, c.api.AdmitMembers(http.HandlerFunc(c.serveStorage)))
 	return nil
 }
 
@@ -293,9 +294,11 @@ func (c *Coordinator) serveStorage(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	admin := c.api.OperatorOnly(r, protocol.RoleAdmin) == nil
+	var hasPrivate bool
+	c.State(func(s *state.State) { hasPrivate = s.Cluster().HasPrivate })
 	for _, l := range c.blobs.Lost() {
-		if !admin && l.Area == "outputs" && l.Sheaf.IsZero() {
-			l.Digest = task.Digest{} // the result may still be secret (T3)
+		if !admin && l.Area == "outputs" && (l.Sheaf.IsZero() || hasPrivate) {
+			l.Digest, l.Sheaf = task.Digest{}, task.Digest{} // the result may still be secret (T3, A1)
 		}
 		v.Lost = append(v.Lost, l)
 	}

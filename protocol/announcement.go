@@ -17,7 +17,8 @@ import (
 type Announcement interface{ announces() string }
 
 // AnnouncedRelease says what is final of a chunk of tasks: from First on, Tasks of them. Where a few drag on, that is
-// announced first without them, and again when they are final, too.
+// announced first without them, and again when they are final, too. For a private job, Root and Others are concealed
+// (task.Privacy.Conceal), and LevelRoot is the root over the concealed chunks.
 type AnnouncedRelease struct {
 	Job    task.JobID  `json:"job"`
 	Level  uint8       `json:"level"`
@@ -261,7 +262,7 @@ func DecodeLogEntry(text []byte) (e LogEntry, err error) {
 		&AnnouncedPartners{}, &AnnouncedRelease{}, &AnnouncedEpoch{}, &AnnouncedVerdict{}, &AnnouncedErratum{}, &AnnouncedRestore{}, &AnnouncedPolicy{},
 		&AnnouncedClass{}, &AnnouncedVersion{}, &AnnouncedVouch{}, &AnnouncedDay{}, &AnnouncedConcentration{}, &AnnouncedAgreement{}, &AnnouncedBill{},
 		&AnnouncedOperator{}, &AnnouncedKnown{}, &AnnouncedBan{}, &AnnouncedCancel{}, &AnnouncedNotice{}, &AnnouncedForget{},
-		&AnnouncedSite{}, &AnnouncedSiteResults{},
+		&AnnouncedSite{}, &AnnouncedSiteResults{}, &AnnouncedCommitment{}, &AnnouncedPublication{},
 	} {
 		if a.announces() != e.Kind {
 			continue

@@ -54,7 +54,11 @@ const (
 
 	PurposeMoveBOINC Purpose = 32 // payload: BoincPart of package coordinator/state; signed by an operator's account
 
-	purposeEnd Purpose = 33
+	PurposeShare     Purpose = 33 // payload: Share; signed by the account
+	PurposeSetAccess Purpose = 34 // payload: SetAccess; signed by an operator's account
+	PurposeJoin      Purpose = 35 // payload: Join; signed by the account
+
+	purposeEnd Purpose = 36
 )
 
 // Envelope is one numbered, signed request. Within a session of a key, numbers only rise. The same number again must

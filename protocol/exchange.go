@@ -120,6 +120,8 @@ type Exchange struct {
 	// PROJECT/NAME. Another host that names some gets their tasks, but no signed program.
 	Apps []string `msgpack:"A,omitempty"`
 	GPUs []GPU    `msgpack:"G,omitempty"`
+
+	Private bool `msgpack:"S,omitempty"` // the host can sign its downloads, as private jobs require
 }
 
 // GPU is a BOINC client's request for one kind of GPU. Such requests are served first, in their order.
@@ -268,6 +270,7 @@ type Attempt struct {
 	Sum            task.Digest    `msgpack:"s"`
 	DeadlineMillis uint64         `msgpack:"d"` // from the reply's arrival
 	Version        Signed         `msgpack:"v"`
+	Private        bool           `msgpack:"P,omitempty"` // its files come only from coordinators, on a signed request
 }
 
 // Signed is a publisher's signature over a program (SignVersion), with its project and app.

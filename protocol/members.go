@@ -272,6 +272,7 @@ func ParseAddress(text string) (Address, error) {
 	}
 	// A URL writes itself so that it reads the same again: the zone of an IPv6 address and letters beyond ASCII become
 	// percent signs, and the text longer.
+	u.Path, _, _ = strings.Cut(u.Path, PathJoin) // see InvitationIn
 	base := url.URL{Scheme: u.Scheme, Host: strings.ToLower(u.Host), Path: u.Path, RawPath: u.RawPath}
 	a := Address{Base: strings.TrimRight(base.String(), "/")}
 	if len(a.Base) > maxBase {

@@ -79,6 +79,7 @@ type AccountView struct {
 	Vouched  bool        `json:"vouched,omitempty"`
 	BOINC    bool        `json:"boinc,omitempty"`
 	Banned   bool        `json:"banned,omitempty"`
+	Approved bool        `json:"approved,omitempty"` // as a member
 }
 
 // MachinesPage is a part of the list of machines, in the order of their enrolment.

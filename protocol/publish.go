@@ -26,6 +26,7 @@ type Publish struct {
 	Program   task.Digest `msgpack:"m"` // an uploaded blob
 	Meter     uint16      `msgpack:"v"`
 	Signature []byte      `msgpack:"g,omitempty"` // SignVersion
+	Private   bool        `msgpack:"P,omitempty"` // it was uploaded to PathPrivateBlobs
 }
 
 // Submit submits a job. Its programs must be published versions of apps of the project.

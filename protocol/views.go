@@ -38,6 +38,12 @@ type ClusterView struct {
 	// Samples reports whether the cluster keeps new jobs' results provisional for a referee's sample, and takes rulings.
 	Samples bool `json:"supports_samples,omitempty"`
 
+	// Private reports whether the cluster accepts private jobs.
+	Private bool `json:"supports_private,omitempty"`
+
+	// MembersOnly reports whether reading, submitting and volunteering all need an approved account.
+	MembersOnly bool `json:"members_only,omitempty"`
+
 	// Logs reports whether the cluster serves the logs of tasks to their publishers.
 	Logs bool `json:"supports_logs,omitempty"`
 
@@ -132,6 +138,8 @@ type JobView struct {
 
 	Retention *Retention `json:"retention,omitempty"`    // missing: its results are kept for good, or as long as those of the job that it is part of
 	Stored    uint64     `json:"stored_bytes,omitempty"` // of its results and their evidence, from its end until it is forgotten; missing in lists of chains, and before version 2 of the cluster
+
+	Private *PrivateView `json:"private,omitempty"` // missing if it was submitted as a public job
 
 	Chain  *ChainView  `json:"chain,omitempty"`   // it is a chain
 	PartOf *ChainPlace `json:"part_of,omitempty"` // it is a job that a chain began; lists show the chain alone
@@ -240,9 +248,10 @@ type SheafPage struct {
 	Sheaves []SheafView `json:"sheaves"`
 	Next    uint64      `json:"next"` // the task at which the next page begins
 	Done    bool        `json:"done"`
+	Private bool        `json:"private,omitempty"` // the job was submitted as a private one, so the log conceals its digests
 }
 
-// SheafView names a sheaf, which is a public blob.
+// SheafView names a sheaf, which is a blob.
 type SheafView struct {
 	First uint64      `json:"first"`          // number of its first task
 	Late  bool        `json:"late,omitempty"` // it has the chunk's late tasks, and follows that of the others

@@ -93,7 +93,7 @@ func (f *JobFile) missing() (m []Mistake) {
 func (f *JobFile) spec() task.JobSpec {
 	s := task.JobSpec{
 		Name: f.Name, Args: slices.Concat(f.Command, f.Args), Check: f.Check, Limits: f.Limits, Seed: f.Seed, Collect: f.Collect, Regions: f.Regions, Slack: f.Slack,
-		Split: f.Split.split(), Reuse: f.Reuse, Stdin: f.Stdin, Setup: f.setup(f.Env, f.Mkdir, "", false), BOINC: f.BOINC, Columns: f.Columns,
+		Split: f.Split.split(), Reuse: f.Reuse, Stdin: f.Stdin, Setup: f.setup(f.Env, f.Mkdir, "", false), BOINC: f.BOINC, Columns: f.Columns, Private: f.Private,
 	}
 	if p := f.Proof; p != nil {
 		s.Prove = &task.Prove{Limits: p.Limits}

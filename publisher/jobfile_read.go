@@ -67,7 +67,7 @@ const exampleJob = `  project: my-project
 func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "module", "image", "command", "args", "inputs", "stdin", "split", "chunksize", "check", "compare", "limits",
 		"seed", "reduce", "collect", "regions", "slack", "keep", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract", "image_version", "gather", "env", "mkdir", "requirements", "publish",
-		"results", "checkpoint", "progress", "boinc", "models", "columns")
+		"results", "checkpoint", "progress", "boinc", "models", "columns", "private")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
 		f.Name = nameOf(f.Path, f.Dir)
@@ -115,6 +115,7 @@ func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	f.Regions = r.regions(k["regions"])
 	f.Slack = r.duration("slack", k["slack"], 0)
 	f.Keep = r.keep(k["keep"])
+	f.Private = r.privacy(k["private"])
 	r.Flag("reuse", k["reuse"], &f.Reuse)
 }
 

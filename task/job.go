@@ -85,6 +85,8 @@ type JobSpec struct {
 
 	// Columns names the values that tasks print without names, for tables. It has no effect on tasks or their results.
 	Columns []string `msgpack:"h,omitempty" since:"4"`
+
+	Private *Privacy `msgpack:"P,omitempty" since:"4"` // nil: the job is public
 }
 
 // InputBytes returns the size of the inputs that all tasks of level 0 share.
@@ -191,7 +193,7 @@ func (s *JobSpec) Mistakes() iter.Seq[error] {
 			func() error { return validateArgs("args", s.Args, s.Split.placeholders()) },
 			func() error { return s.Prove.validate(s) },
 			func() error { return s.Compare.validate(s) },
-			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup, s.validateWorkspace, s.validateSites, s.validateBOINC,
+			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup, s.validateWorkspace, s.validateSites, s.validateBOINC, s.validatePrivacy,
 		} {
 			if err := part(); err != nil && !yield(err) {
 				return

@@ -118,6 +118,9 @@ func showEvidence(a *app, e *verify.Evidence) {
 	if e.Forgotten > 0 {
 		a.Say("Not checked: the evidence for %s of tasks has been deleted; the log records that their jobs were forgotten.", terminal.Plural(e.Forgotten, "group"))
 	}
+	if e.Private > 0 {
+		a.Say("Not checked: the evidence for %s of tasks is private.", terminal.Plural(e.Private, "group"))
+	}
 	if e.Lots+e.Waiting > 0 {
 		a.Say("Replayed the spot-check draw for %s; other volunteers confirmed %d of them. Another %d can be checked when their lottery keys are published.", terminal.Plural(e.Lots, "result"), e.Checked, e.Waiting)
 	}

@@ -13,7 +13,7 @@ import (
 // tabHeaders are those that a client sends or reads, beyond what browsers always allow.
 var tabHeaders = strings.Join([]string{
 	"Content-Type", "Content-Range", "Range", protocol.HeaderKey, protocol.HeaderSignature, protocol.HeaderTime, protocol.HeaderSize,
-	protocol.HeaderOffset, protocol.HeaderDirect, protocol.HeaderAlive,
+	protocol.HeaderOffset, protocol.HeaderDirect, protocol.HeaderAlive, protocol.HeaderSign,
 }, ", ")
 
 // AdmitTabs wraps the API, so that the browser tabs of every coordinator in the cluster can use it.

@@ -16,7 +16,8 @@ import (
 
 // sweep returns the jobs that share a table with the requested job.
 func (s *Site) sweep(r *http.Request) (jobs []sweepJob, err error) {
-	err = s.Views.WithResults(r.PathValue("job"), func(v *state.State, n task.JobNumber) { jobs = sweepOf(v, n) })
+	reader := s.Visitor(r)
+	err = s.Views.WithResults(r.PathValue("job"), reader, func(v *state.State, n task.JobNumber) { jobs = sweepOf(v, n, reader, false) })
 	return jobs, err
 }
 
@@ -91,5 +92,5 @@ func sendDownload(w http.ResponseWriter, kind, name string, b []byte) {
 	h := w.Header()
 	h.Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", name))
 	h.Set("Content-Security-Policy", "default-src 'none'")
-	answer.Send(w, http.StatusOK, kind, "no-cache", b) // a correction or a later job can change the file
+	answer.Send(w, http.StatusOK, kind, "private, no-cache", b) // a correction or a later job can change the file
 }

@@ -138,6 +138,16 @@ func (f *feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// serveLive ends the stream soon in a cluster for members, so that the browser has to be admitted again.
+func (s *Site) serveLive(w http.ResponseWriter, r *http.Request) {
+	if s.Views.ClusterView().MembersOnly {
+		ctx, cancel := context.WithTimeout(r.Context(), liveEvery)
+		defer cancel()
+		r = r.WithContext(ctx)
+	}
+	s.live.ServeHTTP(w, r)
+}
+
 func (s *Site) event() []byte {
 	if s.Members.NotYet() != nil {
 		return []byte(":\n\n") // a comment: pages keep the numbers that they have

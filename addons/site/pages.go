@@ -35,7 +35,7 @@ const hoursWithin = time.Second
 
 func (s *Site) overviewPage(r *http.Request, top web.Top) (web.Page, error) {
 	page := s.first.Get(views.FreshFor, func() (p web.Overview) {
-		p.Jobs, _ = s.Views.LatestJobs(context.WithoutCancel(r.Context()), maxLatestJobs, 0)
+		p.Jobs, _ = s.Views.LatestJobs(context.WithoutCancel(r.Context()), task.Key{}, maxLatestJobs, 0)
 		s.Node.View(func(v *state.State) {
 			p.Projects, _ = listProjects(v, maxFeatured)
 			p.Spread = v.Cluster().Spread
@@ -55,7 +55,7 @@ func (s *Site) overviewPage(r *http.Request, top web.Top) (web.Page, error) {
 
 func (s *Site) jobsPage(r *http.Request, top web.Top) (web.Page, error) {
 	page := web.Jobs{Top: top}
-	page.Jobs, page.More = s.Views.LatestJobs(r.Context(), maxJobsShown, 0)
+	page.Jobs, page.More = s.Views.LatestJobs(r.Context(), s.Visitor(r), maxJobsShown, 0)
 	page.Titles = s.titles(page.Jobs)
 	return page, nil
 }
@@ -75,12 +75,17 @@ func (s *Site) titles(jobs []protocol.JobView) map[string]string {
 
 func (s *Site) jobPage(r *http.Request, top web.Top) (web.Page, error) {
 	if chain, ok := s.Views.Chain(r.PathValue("job")); ok {
+		top.Titles = s.titles([]protocol.JobView{chain})
 		return s.chainPage(r, top, chain)
 	}
-	page, there := web.Job{Top: top}, s.Views.Census()
+	page, there, reader := web.Job{Top: top}, s.Views.Census(), s.Visitor(r)
 	var sweep []sweepJob
 	err := s.Views.WithJob(r.PathValue("job"), func(v *state.State, n task.JobNumber) {
-		page.Job, sweep = views.Job(v, n, task.Key{}, there), sweepOf(v, n)
+		if page.Job = views.Job(v, n, reader, there); page.Job.Withheld() {
+			return
+		}
+		page.Own = reader == page.Job.Publisher && !page.Job.Forgotten() && v.Archive.Job(n).Kind != state.StubExam
+		sweep = sweepOf(v, n, reader, page.Own)
 		j, _ := v.Job(n)
 		sealed := v.Stage(j.Stages[0]).Sealed
 		from := sealed - min(sealed, maxSheavesShown) // chunks are sealed about in their order
@@ -90,10 +95,14 @@ func (s *Site) jobPage(r *http.Request, top web.Top) (web.Page, error) {
 		page.More = int(sealed) - len(page.Sheaves)
 	})
 	if errors.Is(err, views.ErrArchived) {
-		page.Job, err = s.Views.Status(r.PathValue("job"), task.Key{})
+		page.Job, err = s.Views.Status(r.PathValue("job"), reader)
 	}
-	if err == nil && !page.Job.Forgotten() {
+	page.Titles = s.titles([]protocol.JobView{page.Job})
+	if err == nil && !page.Job.Forgotten() && !page.Job.Withheld() {
 		page.Results = s.resultsOf(r, page.Job.Job, sweep)
+		if page.Own {
+			s.addFailures(r, &page, sweep)
+		}
 	}
 	return page, err
 }
@@ -189,7 +198,7 @@ func (s *Site) projectPage(r *http.Request, top web.Top) (web.Page, error) {
 	if !found {
 		return nil, protocol.Refuse(protocol.CodeNotFound, "there is no project %q in this cluster", name)
 	}
-	page.Jobs, page.More = s.Views.LatestJobs(r.Context(), maxJobsShown, id)
+	page.Jobs, page.More = s.Views.LatestJobs(r.Context(), s.Visitor(r), maxJobsShown, id)
 	slices.Reverse(page.Programs)
 	return page, nil
 }

@@ -68,7 +68,7 @@ func (s *Site) resultsOf(r *http.Request, id task.JobID, jobs []sweepJob) web.Re
 // tasks may be running or finished; the public must not learn which (T3).
 func withPublicStates(sheet table.Sheet, jobs []sweepJob) table.Sheet {
 	at := slices.IndexFunc(sheet.Columns, func(c table.Column) bool { return c.Kind == table.Status && c.Name == "state" })
-	if at < 0 || !running(jobs) {
+	if at < 0 || !running(jobs) || slices.ContainsFunc(jobs, func(j sweepJob) bool { return j.own }) {
 		return sheet
 	}
 	sheet.Columns = slices.Clone(sheet.Columns) // the original is cached

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -56,8 +57,12 @@ func (m *tableMaker) make(ctx context.Context, jobs []sweepJob) (*finalTable, er
 }
 
 func (m *tableMaker) rows(ctx context.Context, j sweepJob) ([]table.Row, error) {
+	pages := archive.Blobs(m.site.Public)
+	if j.spec.Private != nil {
+		pages = m.site.Outputs
+	}
 	rows, err := table.Rows(j.id, j.spec, func(digest task.Digest) ([]byte, error) {
-		b, err := m.site.Public.ReadAll(ctx, digest, maxTableBytes)
+		b, err := pages.ReadAll(ctx, digest, maxTableBytes)
 		return b, cmp.Or(err, m.spend(int64(len(b)), 0))
 	})
 	for i := 0; err == nil && i < len(rows); i++ {
@@ -71,9 +76,10 @@ func (m *tableMaker) rows(ctx context.Context, j sweepJob) ([]table.Row, error) 
 		return nil, err
 	}
 	var results []protocol.ResultView
-	first := views.Level{Stage: j.stage, Count: j.spec.Count(0), Limit: int(j.spec.Count(0))}
-	_, _, err = m.site.Views.Decided(ctx, first, func(i uint64, chunk *sheaves.Sheaf, _ bool) {
+	first := views.Level{Stage: j.stage, Count: j.spec.Count(0), Limit: int(j.spec.Count(0)), Provisional: j.own}
+	_, _, err = m.site.Views.Decided(ctx, first, func(i uint64, chunk *sheaves.Sheaf, final bool) {
 		results = append(results, views.Result(i, chunk.Task(i)))
+		results[len(results)-1].Provisional = !final
 	})
 	for k := 0; err == nil && k < len(results); k++ {
 		err = cmp.Or(ctx.Err(), m.read(ctx, table.OfTask(rows, results[k].Index), placedResult{results[k], j.id, j.stage, 0}))
@@ -85,7 +91,7 @@ func (m *tableMaker) read(ctx context.Context, rows []table.Row, r placedResult)
 	if err := m.site.complete(ctx, &r); err != nil {
 		return err
 	}
-	err := table.Reader{}.ReadTask(rows, table.Result{Exit: r.Exit, Why: r.Why}, r.Files, func(k int) (io.Reader, error) {
+	err := table.Reader{}.ReadTask(rows, table.Result{Exit: r.Exit, Why: r.Why, Provisional: r.Provisional}, r.Files, func(k int) (io.Reader, error) {
 		f := r.Files[k]
 		if err := m.spend(f.Size, 0); err != nil {
 			return nil, err

@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/health"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -33,11 +34,13 @@ type Config struct {
 // Site is the website of one coordinator.
 type Site struct {
 	Config
-	first   pace.Cached[web.Overview] // the home page
-	erring  pace.Cached[[]protocol.HostView]
-	tables  tables
-	summary summary.Reader
-	live    *feed
+	first    pace.Cached[web.Overview] // the home page
+	erring   pace.Cached[[]protocol.HostView]
+	tables   tables
+	summary  summary.Reader
+	live     *feed
+	codes    codes
+	retrying turns
 }
 
 // gateway serves BOINC clients.
@@ -48,8 +51,8 @@ type gateway interface {
 
 // New returns a Site.
 func New(cfg Config) *Site {
-	s := &Site{Config: cfg, tables: tables{making: make(turns, 1), drawing: make(turns, 1)}}
-	s.tables.kept.Capacity = tablesKept
+	s := &Site{Config: cfg, retrying: make(turns, 1), tables: tables{making: make(turns, 1), drawing: make(turns, 1)}}
+	s.tables.kept.Capacity, s.codes.issued.Capacity = tablesKept, maxCodes
 	s.summary.Reader, s.summary.Log = cfg.Views, cfg.Log
 	s.live = newFeed(s.event)
 	return s
@@ -63,29 +66,35 @@ func (s *Site) Routes() answer.Routes {
 	const job = "GET " + protocol.PathJobs + "/{job}"
 	assets := http.StripPrefix("/assets/", http.FileServerFS(web.Assets()))
 	return answer.Routes{
-		"GET /{$}":                s.statePage("overview", s.overviewPage),
-		"GET /news":               s.statePage("news", func(_ *http.Request, top web.Top) (web.Page, error) { return web.News{Top: top}, nil }),
-		"GET /projects":           s.statePage("projects", s.projectsPage),
-		"GET /projects/{project}": s.statePage("projects", s.projectPage),
-		"GET /jobs":               s.statePage("jobs", s.jobsPage),
-		"GET /jobs/{job}":         s.statePage("jobs", s.jobPage),
-		"GET /people":             s.statePage("people", s.peoplePage),
-		"GET /teams/{team}":       s.statePage("people", s.teamPage),
-		"GET /shares":             s.statePage("shares", s.sharesPage),
-		"GET /partners":           s.statePage("partners", s.partnersPage),
-		"GET /log":                s.statePage("log", s.logPage),
-		"GET /give":               s.page("give", s.givePage),
-		"GET /bring":              s.page("bring", func(_ *http.Request, top web.Top) (web.Page, error) { return web.Bring{Top: top}, nil }),
-		"GET /api":                s.page("api", s.apiPage),
-		"GET /health":             s.serveHealth,
+		"GET /{$}":                               s.statePage("overview", s.overviewPage),
+		"GET /news":                              s.statePage("news", func(_ *http.Request, top web.Top) (web.Page, error) { return web.News{Top: top}, nil }),
+		"GET /projects":                          s.statePage("projects", s.projectsPage),
+		"GET /projects/{project}":                s.statePage("projects", s.projectPage),
+		"GET /jobs":                              s.statePage("jobs", s.jobsPage),
+		"GET /jobs/{job}":                        s.statePage("jobs", s.jobPage),
+		"GET /people":                            s.statePage("people", s.peoplePage),
+		"GET /teams/{team}":                      s.statePage("people", s.teamPage),
+		"GET /shares":                            s.statePage("shares", s.sharesPage),
+		"GET /partners":                          s.statePage("partners", s.partnersPage),
+		"GET /log":                               s.statePage("log", s.logPage),
+		"GET /give":                              s.page("give", s.givePage),
+		"GET /bring":                             s.page("bring", func(_ *http.Request, top web.Top) (web.Page, error) { return web.Bring{Top: top}, nil }),
+		"GET /api":                               s.page("api", s.apiPage),
+		"GET " + protocol.PathJoin + "{code...}": s.page("", s.joinPage),
+		"GET " + protocol.PathSignIn:             s.Forward.Confirmed(answer.JSON(s.issueCode)),
+		"GET /signin":                            s.Forward.Confirmed(s.signIn),
+		"POST /signout":                          s.form(s.signOut),
+		"POST /jobs/{job}/cancel":                s.form(s.cancel),
+		"POST /jobs/{job}/retry":                 s.form(s.retry),
+		"GET /health":                            s.serveHealth,
 
-		"GET " + protocol.PathLive:     answer.Always(s.live.ServeHTTP),
+		"GET " + protocol.PathLive:     answer.Always(s.serveLive),
 		"GET " + protocol.PathOverview: s.Forward.Local(answer.JSON(answer.Plain(s.summary.Overview))),
 		"GET " + protocol.PathPeople:   s.Forward.Fresh(answer.JSON(answer.Plain(func() any { return s.summary.Volunteers().PeopleView }))),
 		"GET " + protocol.PathDays:     s.Forward.Fresh(answer.JSON(func(r *http.Request) (any, error) { return s.summary.PastDays(r.Context()) })),
 
-		job + "/table.csv": s.Forward.Local(s.serveCSV),
-		job + "/plot.svg":  s.Forward.Local(s.servePlot),
+		job + "/table.csv": s.personal(s.Forward.Local(s.serveCSV)),
+		job + "/plot.svg":  s.personal(s.Forward.Local(s.servePlot)),
 
 		"GET " + protocol.PicturePath("{project}"): s.Forward.Local(s.servePicture),
 		"GET " + protocol.PathLogo:                 s.Forward.Local(s.serveLogo),
@@ -111,8 +120,11 @@ func (s *Site) statePage(here string, fn builder) answer.Handler {
 
 // page returns the handler for a page under the menu item here. Errors are shown as pages too.
 func (s *Site) page(here string, fn builder) answer.Handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
+	return s.personal(func(w http.ResponseWriter, r *http.Request) error {
 		top, known := s.top(w, here), s.Members.NotYet() == nil
+		if visitor := s.Visitor(r); !visitor.IsZero() {
+			top.Visitor = identity.Name(visitor)
+		}
 		page, err := fn(r, top)
 		status := http.StatusOK
 		if err != nil {
@@ -121,7 +133,7 @@ func (s *Site) page(here string, fn builder) answer.Handler {
 		}
 		s.sendPage(w, page, status)
 		return nil
-	}
+	})
 }
 
 func (s *Site) top(w http.ResponseWriter, here string) web.Top {

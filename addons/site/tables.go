@@ -40,18 +40,29 @@ type sweepJob struct {
 	running, forgotten bool
 	stage, reduction   task.StageID // the first level, and the last one of a reduction that is done
 	released, errata   uint64
+
+	// own is set in its publisher's table, which includes the results that are not final. Those change with returned and decided.
+	own               bool
+	returned, decided uint64
 }
 
-// sweepOf returns the jobs that share a table with job n, including forgotten jobs, oldest first.
-func sweepOf(v *state.State, n task.JobNumber) (jobs []sweepJob) {
+// sweepOf returns the jobs that share a table with job n, including forgotten jobs, oldest first. It leaves out those
+// that the reader may not see.
+func sweepOf(v *state.State, n task.JobNumber, reader task.Key, own bool) (jobs []sweepJob) {
 	named, spec := v.Job(n)
 	for _, k := range v.Archive.Sweep(cmp.Or(spec.Continues, named.ID)) {
 		if v.Forgotten(k) {
 			jobs = append(jobs, sweepJob{id: v.Archive.Job(k).ID, forgotten: true})
 			continue
 		}
+		if !v.MayRead(k, reader) {
+			continue
+		}
 		j, spec := v.Job(k)
 		one := sweepJob{id: j.ID, spec: spec, running: j.State == state.JobRunning, stage: j.Stages[0], released: v.Released(j.Stages[0])}
+		if st := v.Stage(one.stage); own && one.released < st.Count {
+			one.own, one.returned, one.decided = true, j.Returned, st.Accepted+st.Failed
+		}
 		for _, stage := range j.Stages {
 			one.errata += v.Trust.Errata(stage)
 		}
@@ -67,7 +78,7 @@ func running(jobs []sweepJob) bool {
 	return slices.ContainsFunc(jobs, func(j sweepJob) bool { return j.running })
 }
 
-// finalTable is an immutable table that contains only released results (T3).
+// finalTable is an immutable table that contains only released results (T3), unless its jobs are own.
 type finalTable struct {
 	jobs  []sweepJob
 	table table.Table

@@ -100,6 +100,17 @@ func (f *continueFlags) planJob(a *app, file *publisher.JobFile) (*publisher.Pla
 	return plan.Job(), nil
 }
 
+// passOnPrivacy makes a job as private as the sweep that it continues, unless its own file names volunteers.
+func (sw *sweep) passOnPrivacy(spec *task.JobSpec) error {
+	if asked := spec.Private != nil && spec.Private.Salt.IsZero(); asked && !sw.first.Hidden() {
+		return terminal.Usagef("job %s is public, so a private job cannot continue it; submit that as a new job", sw.first.Job)
+	}
+	if !spec.Private.Restricted() {
+		spec.Private = sw.Jobs[0].Spec.Private
+	}
+	return nil
+}
+
 // submit adds jobs to a sweep, whose project and retention period they inherit. what is the noun for their tasks.
 func (f *continueFlags) submit(a *app, s *cli.Session, sw *sweep, plans []*publisher.Plan, what string, warnings []string, watch WatchFunc) error {
 	for _, warning := range warnings {
@@ -112,7 +123,7 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *sweep, plans []*publi
 	}
 	tasks := uint64(0)
 	for _, p := range plans {
-		err := f.ChangeLimits(&p.Spec.Limits)
+		err := cmp.Or(f.ChangeLimits(&p.Spec.Limits), sw.passOnPrivacy(&p.Spec))
 		p.Spec.Setup = p.Spec.Setup.WithMemory(p.Spec.Limits.Memory)
 		if err := cmp.Or(err, p.Spec.Validate()); err != nil {
 			return err

@@ -115,6 +115,7 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 			if *writeReleased != "" {
 				e.Setenv("PATH", filepath.Dir(*lastRelease)+":"+e.Getenv("PATH"))
 			}
+			e.Values[jarsKey{}] = map[string]http.CookieJar{}
 			e.Setenv(sandbox.Urgent, "1")
 			e.Setenv("PYTHON_WASM", os.Getenv("SHEAF_PYTHON"))
 			e.Setenv("BOINC", *boincSource)
@@ -174,6 +175,8 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 			"certificates": certificates,
 			"expand":       expandFile,
 			"routes":       routes,
+			"walk":         walk,
+			"browse":       browse,
 			"online":       online,
 			"interrupt":    interrupt,
 			"exits":        exits,

@@ -55,6 +55,14 @@ func Unreadable(what string, digest task.Digest, err error) error {
 	return fmt.Errorf("%s %s: %w", what, digest, err)
 }
 
+// SessionCookie is the name of the cookie of a browser that has signed in.
+const SessionCookie = "sheaf-session"
+
+// Personal reports whether a request claims to come from an account, so that caches must not store the response.
+func Personal(r *http.Request) bool {
+	return r.Header.Get(protocol.HeaderKey) != "" || len(r.CookiesNamed(SessionCookie)) > 0
+}
+
 // Query returns a query parameter. Unlike Request.FormValue, it never reads the body, which has no size limit here.
 func Query(r *http.Request, name string) string { return r.URL.Query().Get(name) }
 

@@ -37,9 +37,9 @@ func JSON(read Reading) Handler {
 // SendCacheable writes JSON, or status 304 if the client already has it. Responses to signed requests may hold private data,
 // so caches must not store them.
 func SendCacheable(w http.ResponseWriter, r *http.Request, b []byte) {
-	w.Header().Set("Vary", protocol.HeaderKey)
+	w.Header().Add("Vary", protocol.HeaderKey)
 	status, cache := http.StatusOK, "no-store"
-	if r.Header.Get(protocol.HeaderKey) == "" {
+	if !Personal(r) {
 		tag := `"` + task.Sum(b).String() + `"`
 		w.Header().Set("ETag", tag)
 		cache = "no-cache" // may be stored, but must be revalidated

@@ -101,7 +101,11 @@ func (a *Archive) part(ctx context.Context, p *state.Part) (*sheaves.Sheaf, erro
 	if s, ok := a.sheaves.Get(p.Sheaf); ok {
 		return s, nil
 	}
-	b, err := a.blobs.ReadAll(ctx, p.Sheaf, sheaves.MaxBytes)
+	from := a.blobs
+	if p.Private {
+		from = a.outputs
+	}
+	b, err := from.ReadAll(ctx, p.Sheaf, sheaves.MaxBytes)
 	if err != nil {
 		return nil, blobs.AsLost(p.Sheaf, err)
 	}

@@ -217,24 +217,36 @@ type index struct {
 	level uint8
 	list  task.Digest
 	files *task.Table // if the files in its input columns are needed too
+
+	private bool // all of these are stored with the outputs
 }
 
 // withInputs returns the index of a level, for a job whose inputs are needed.
 func withInputs(spec *task.JobSpec, level uint8, list task.Digest) index {
-	if level > 0 || len(spec.Split.InputColumns()) == 0 {
-		return index{level: level, list: list}
+	x := index{level: level, list: list, private: spec.Private != nil}
+	if level == 0 && len(spec.Split.InputColumns()) > 0 {
+		x.files = spec.Split.Table
 	}
-	return index{list: list, files: spec.Split.Table}
+	return x
+}
+
+// files returns the set for a job's programs, inputs, indexes and sheaves.
+func (l *live) files(private bool) *set {
+	if private {
+		return &l.outputs
+	}
+	return &l.public
 }
 
 // gatherJobs finds programs, inputs, and indexes with what their pages name.
 func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error {
-	if c.smallOnly {
-		return nil // none of it is an output
-	}
 	var indexes []index
 	var jobs []task.JobNumber
 	c.node.View(func(s *state.State) {
+		if c.smallOnly { // no other job has files among the outputs
+			jobs = slices.Collect(s.Work.PrivateJobs())
+			return
+		}
 		s.ProgramDigests(l.public.add)
 		for n := range s.Work.Resident(1) {
 			jobs = append(jobs, n)
@@ -249,22 +261,27 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 	for _, n := range jobs {
 		c.node.View(func(s *state.State) {
 			j, spec := s.Job(n)
+			private := spec.Private != nil
+			add := l.files(private).add
+			if private && !s.Forgotten(n) {
+				state.JobPrograms(spec, add)
+			}
 			if !s.NeedsInputs(n, since) {
 				if lock := spec.Lock(); lock != nil && !s.Forgotten(n) {
-					l.public.add(lock.Blob)
+					add(lock.Blob)
 				}
 				kept := state.KeepsInputs(j, spec) && !s.Forgotten(n)
 				if kept {
-					state.InputDigests(spec, l.public.add)
+					state.InputDigests(spec, add)
 				}
 				if kept && spec.HasIndex(0) {
 					indexes = append(indexes, withInputs(spec, 0, spec.Split.Index()))
 				} else if state.KeepsIndex(spec) && !s.Forgotten(n) {
-					indexes = append(indexes, index{list: spec.Split.Index()})
+					indexes = append(indexes, index{list: spec.Split.Index(), private: private})
 				}
 				return
 			}
-			state.InputDigests(spec, l.public.add)
+			state.InputDigests(spec, add)
 			for _, id := range j.Stages {
 				if st := s.Stage(id); !st.Index.IsZero() {
 					indexes = append(indexes, withInputs(spec, st.Level, st.Index))
@@ -277,7 +294,7 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 		if x.level == 0 && x.files == nil {
 			sizes.most = maxSplitPage
 		}
-		if err := l.spare(&l.public, sizes, c.addIndex(ctx, l, x)); err != nil {
+		if err := l.spare(l.files(x.private), sizes, c.addIndex(ctx, l, x)); err != nil {
 			return err
 		}
 	}
@@ -285,8 +302,12 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 }
 
 func (c *walk) addIndex(ctx context.Context, l *live, x index) error {
-	l.public.add(x.list)
-	list, err := c.readAll(ctx, c.read.Public.ReadAll, "index", x.list, maxIndexBytes)
+	to, read := l.files(x.private), c.read.Public.ReadAll
+	if x.private {
+		read = c.read.Outputs.Look
+	}
+	to.add(x.list)
+	list, err := c.readAll(ctx, read, "index", x.list, maxIndexBytes)
 	if err != nil {
 		return err
 	}
@@ -295,15 +316,15 @@ func (c *walk) addIndex(ctx context.Context, l *live, x index) error {
 		if err != nil {
 			return fmt.Errorf("index %s: %w", x.list, err)
 		}
-		l.public.add(digest)
+		to.add(digest)
 		if x.level == 0 && x.files == nil {
 			continue // the page names no blob
 		}
-		b, err := c.readAll(ctx, c.read.Public.ReadAll, "index page", digest, maxPageBytes)
+		b, err := c.readAll(ctx, read, "index page", digest, maxPageBytes)
 		if err != nil {
 			return err
 		}
-		if err := x.addNamed(&l.public, b); err != nil {
+		if err := x.addNamed(to, b); err != nil {
 			return fmt.Errorf("index page %s: %w", digest, err)
 		}
 	}
@@ -357,7 +378,7 @@ func (c *walk) gatherSealed(ctx context.Context, l *live) error {
 				}
 			})
 			for _, p := range fresh {
-				c.sealed.public.add(p.Sheaf)
+				c.sealed.files(p.Private).add(p.Sheaf)
 				c.lacking = false
 				err := c.addPack(ctx, p.Pack)
 				if l.spare(&l.outputs, sizeRange{sheaves.MaxPacked + 1, int64(limit)}, err) != nil {

@@ -47,6 +47,9 @@ func (c *contact) briefing(s *state.State, assigned []task.AttemptID) *protocol.
 func jobName(s *state.State, n task.JobNumber) string {
 	_, spec := s.Job(n)
 	place := s.Chains.PlaceOf(n)
+	if s.Work.Hidden(n) {
+		return protocol.WithheldName
+	}
 	if place == nil {
 		return spec.Name
 	}

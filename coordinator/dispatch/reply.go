@@ -96,7 +96,7 @@ func (c *contact) attempts(s *state.State, ids []task.AttemptID, r *protocol.Exc
 			continue
 		}
 		st := s.Stage(a.Stage)
-		j, _ := s.Job(st.Job)
+		j, spec := s.Job(st.Job)
 		program := j.Map
 		if st.Level > 0 {
 			program = j.Reduce
@@ -105,7 +105,7 @@ func (c *contact) attempts(s *state.State, ids []task.AttemptID, r *protocol.Exc
 		p := s.Project(app.Project)
 		c.tasks = append(c.tasks, assignedAt(s, a.Stage, uint64(a.Index)))
 		r.Attempts = append(r.Attempts, protocol.Attempt{
-			ID: id, DeadlineMillis: uint64(max(0, a.Deadline-r.Time)),
+			ID: id, DeadlineMillis: uint64(max(0, a.Deadline-r.Time)), Private: spec.Private != nil,
 			Version: protocol.Signed{Project: p.Name, App: app.Name, Publisher: s.Account(p.Owner).Key, Signature: v.Signature},
 		})
 	}

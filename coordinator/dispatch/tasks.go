@@ -29,7 +29,8 @@ const maxCached = 64 << 20
 
 // Tasks makes the tasks of jobs, with the pages of their indexes where they have one. It keeps the pages it used last.
 type Tasks struct {
-	pages Pages
+	Private Pages // has the pages of private jobs
+	pages   Pages
 
 	cache lru.Cache[task.Digest, []byte]
 }
@@ -44,7 +45,7 @@ func (t *Tasks) Of(ctx context.Context, job task.JobID, spec *task.JobSpec, leve
 	if !spec.HasIndex(level) {
 		return spec.Task(job, level, i, nil)
 	}
-	list, err := t.read(ctx, index)
+	list, err := t.read(ctx, spec, index)
 	if err != nil {
 		return task.Task{}, fmt.Errorf("index of level %d of job %s: %w", level, job, err)
 	}
@@ -52,18 +53,22 @@ func (t *Tasks) Of(ctx context.Context, job task.JobID, spec *task.JobSpec, leve
 	if err != nil {
 		return task.Task{}, fmt.Errorf("job %s: %w", job, err)
 	}
-	page, err := t.read(ctx, digest)
+	page, err := t.read(ctx, spec, digest)
 	if err != nil {
 		return task.Task{}, fmt.Errorf("page %d of the index of level %d of job %s: %w", spec.PageOf(level, i), level, job, err)
 	}
 	return spec.Task(job, level, i, page)
 }
 
-func (t *Tasks) read(ctx context.Context, digest task.Digest) ([]byte, error) {
+func (t *Tasks) read(ctx context.Context, spec *task.JobSpec, digest task.Digest) ([]byte, error) {
 	if b, ok := t.cache.Get(digest); ok {
 		return b, nil
 	}
-	b, err := t.pages.ReadAll(ctx, digest, maxPageBytes)
+	from := t.pages
+	if spec.Private != nil {
+		from = t.Private
+	}
+	b, err := from.ReadAll(ctx, digest, maxPageBytes)
 	if err == nil {
 		t.cache.Put(digest, b, len(b))
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/coordinator/private"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -139,7 +140,7 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 	}
 	c.outputs = append(c.outputs, at.list) // also if it is known, so that the answer takes as long as another's (T3)
 	if !at.held && !r.Uploaded {
-		c.uploads = append(c.uploads, upload{report: len(c.reports), files: slices.Clone(list)})
+		c.uploads = append(c.uploads, upload{report: len(c.reports), files: d.withReceipts(r.Attempt, list)})
 	}
 	return nil, nil
 }
@@ -206,6 +207,20 @@ func collect(c *contact, r *protocol.Report, at *returned, list task.OutputList)
 type upload struct {
 	report int // index in contact.reports
 	files  task.OutputList
+}
+
+// withReceipts returns a copy of a list, with the receipts for its files if the cluster needs them. Otherwise a host could
+// claim any private file whose digest it knows as its own output, and read it.
+func (d *Dispatcher) withReceipts(attempt task.AttemptID, list task.OutputList) task.OutputList {
+	var receipts task.OutputList
+	d.node.View(func(s *state.State) {
+		for _, f := range list {
+			if receipt, needed := private.AttemptReceipt(s, attempt, f.Digest); needed {
+				receipts = append(receipts, task.OutputFile{Name: f.Name, Digest: receipt.Digest})
+			}
+		}
+	})
+	return append(receipts, list...)
 }
 
 // checkUploads refuses the reports whose outputs were not uploaded. It asks about all reports together, since each

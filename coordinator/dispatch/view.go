@@ -47,7 +47,7 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 		Running: j.State == state.JobRunning, Waiting: v.WaitingCount(id) > 0, Bound: v.Trust.HasBound(id), Inland: v.Trust.Inland(id),
 		Stage: id, Count: st.Searched(), Cursor: st.Cursor, Open: v.StageOpen(id),
 		Replicate: int(spec.CheckOf(st.Level).Replicate), AnyClass: spec.AnyClass(st.Level), Pinned: v.Work.Pinned(id), Pool: v.Work.Pool(id),
-		Meter: needs.Meter, Stdin: needs.Stdin, Memory: needs.Memory - scratch, Scratch: scratch, App: needs.App, Cores: needs.Cores, Regions: spec.Regions,
+		Meter: needs.Meter, Stdin: needs.Stdin, Memory: needs.Memory - scratch, Scratch: scratch, App: needs.App, Cores: needs.Cores, Regions: spec.Regions, Private: spec.Private,
 		Long: limits.Wall > task.Millis(v.Cluster().Policy.Lent)*60_000, Wall: limits.Wall, Reduces: st.Level > 0,
 		Disk: needs.Disk, Setup: needs.Setup, Image3: needs.Image3, Sites: spec.Check.TrustedSites,
 		Used: used, Results: results, Further: further, Asked: j.Submitted, Due: due,

@@ -67,6 +67,13 @@ func (f *Forwarder) Fresh(serve answer.Handler) answer.Handler {
 			f.MarkStale(w)
 			return f.Local(serve)(w, r)
 		}
+		return f.Confirmed(serve)(w, r)
+	}
+}
+
+// Confirmed is like Fresh, but never accepts old data.
+func (f *Forwarder) Confirmed(serve answer.Handler) answer.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
 		for range 2 { // the leader may change meanwhile
 			if planted.Is(planted.StaleRead) || f.Node.Serving() && f.Node.Verify(r.Context()) == nil {
 				return serve(w, r)
@@ -106,8 +113,7 @@ func (f *Forwarder) MarkStale(w http.ResponseWriter) bool {
 // PassOn forwards a GET request and streams the response back. If it returns false, it has written nothing.
 func (f *Forwarder) PassOn(w http.ResponseWriter, r *http.Request) bool {
 	return f.toLeader(r, f.leaderURL(), nil, func(res *http.Response, in io.Reader) error {
-		copyHeaders(w.Header(), res.Header, "Content-Type", "Content-Length", "Content-Range", "Accept-Ranges", "Content-Disposition",
-			"ETag", "Cache-Control", "Access-Control-Allow-Origin")
+		maps.Copy(w.Header(), res.Header)
 		w.WriteHeader(res.StatusCode)
 		if _, err := io.Copy(w, in); err != nil {
 			panic(http.ErrAbortHandler) // the client must notice that the response is truncated

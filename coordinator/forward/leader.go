@@ -60,7 +60,7 @@ func (f *Forwarder) toLeader(r *http.Request, leader string, body []byte, fn fun
 		return err
 	}
 	copyHeaders(req.Header, r.Header, "Content-Type", protocol.HeaderKey, protocol.HeaderSignature, protocol.HeaderTime,
-		"Range", "If-Range", "If-None-Match")
+		"Range", "If-Range", "If-None-Match", "Cookie", "Accept", "User-Agent")
 	req.Header.Set(headerForwarded, string(f.Name))
 	if network := f.Network(r); network.IsValid() {
 		req.Header.Set(headerFrom, network.String())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
 )
 
 // ofState adapts a function that runs inside a view of the state.
@@ -27,8 +28,11 @@ func asText(read func(*http.Request) ([]byte, error)) answer.Handler {
 }
 
 // fail sends an error as a refusal in JSON.
-func (s *Server) fail(w http.ResponseWriter, err error) {
+func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	e := s.Refusal(err)
+	if (e.Code == protocol.CodeNotAllowed || e.Code == protocol.CodeNotFound) && r.Header.Get(protocol.HeaderKey) == "" && s.hasSecrets() {
+		w.Header().Set(protocol.HeaderSign, "1")
+	}
 	if e.RetryMillis > 0 {
 		w.Header().Set("Retry-After", strconv.FormatInt((int64(e.RetryMillis)+999)/1000, 10))
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/private"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
@@ -47,6 +48,14 @@ func (s *Server) serveState(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err := s.Views.CheckState(r.Context(), want); err != nil {
 		return err
+	}
+	var receipt storage.Small
+	var needed bool
+	s.Node.View(func(v *state.State) { receipt, needed = private.AttemptReceipt(v, want.Attempt, want.Digest) })
+	if needed { // a trail can name any digest
+		if has, _ := s.Private.Has(r.Context(), receipt); !has {
+			return s.askFor(want)
+		}
 	}
 	b, err := s.Outputs.Open(r.Context(), want.Digest)
 	if errors.Is(err, storage.ErrNotFound) {

@@ -5,6 +5,7 @@ import "github.com/sheafgrid/sheaf/protocol"
 // Who has to sign a request that not everybody may make.
 const (
 	byPublisher = "The headers Sheaf-Key, Sheaf-Time and Sheaf-Signature are those of the publisher."
+	byAccount   = "The headers Sheaf-Key, Sheaf-Time and Sheaf-Signature are those of any account."
 	byOperator  = "The headers Sheaf-Key, Sheaf-Time and Sheaf-Signature are those of the cluster's operator."
 	byReferee   = "The headers Sheaf-Key, Sheaf-Time and Sheaf-Signature are those of a referee that was given the task."
 	bySampler   = "The headers Sheaf-Key, Sheaf-Time and Sheaf-Signature are those of one of the cluster's referees, or of the owner of the job or project."
@@ -34,6 +35,7 @@ type operation struct {
 
 // queries say what the optional parameters of operations mean.
 var queries = map[string]string{
+	"code":      "the code that GET /v1/signin gave",
 	"lender":    "the key of the lender's log",
 	"to":        "the last month of a statement, as YYYY-MM",
 	"name":      "only those of this name",
@@ -87,7 +89,7 @@ var operations = []operation{
 	{route: "GET /v1/mirrors", summary: "Mirrors of the public blobs, and the region that each is for", answer: []protocol.Mirror{}},
 	{route: "GET /v1/jobs", summary: "The newest 1,000 jobs", answer: []protocol.JobView{}, query: []string{"name", "continues", "before"}, anyone: true},
 	{route: "GET /v1/jobs/{job}", summary: "One job", answer: protocol.JobView{}, anyone: true},
-	{route: "GET /v1/jobs/{job}/spec", summary: "A job's specification, in msgpack as it was submitted", answer: frames},
+	{route: "GET /v1/jobs/{job}/spec", summary: "A job's specification, in msgpack as it was submitted", answer: frames, anyone: true},
 	{route: "GET /v1/jobs/{job}/table.csv", summary: "Parameters and final results of a sweep that has ended, of up to 20,000 tasks", answer: "text/csv"},
 	{route: "GET /v1/jobs/{job}/plot.svg", summary: "A plot of a sweep's final results", answer: "image/svg+xml", query: []string{"x", "y", "by", "log"}},
 	{route: "GET /v1/jobs/{job}/disagreement", summary: "Where volunteers' results differ, for the job's publisher", answer: protocol.Disagreement{}, signed: byPublisher},
@@ -111,10 +113,12 @@ var operations = []operation{
 	{route: "GET /v1/log/key", summary: "The key that signs the public log", answer: text},
 	{route: "GET /v1/log/keys/{epoch}", summary: "The number of the log's entry that has the key of an epoch of lots", answer: text},
 	{route: "GET /v1/log/tile/{path}", summary: "A tile of the public log (c2sp.org/tlog-tiles); it never changes", answer: octets},
-	{route: "GET /v1/blobs/{digest}", summary: "A public blob, or a range of it: a program, an input, a sheaf", answer: octets},
+	{route: "GET /v1/blobs/{digest}", summary: "A blob, or a range of it: a program, an input, a sheaf. For a private job, its reader or a volunteer that needs it must sign", answer: octets, anyone: true},
 	{route: "GET /v1/blobs/{digest}/parts/{offset}/{length}", summary: "A part of a public blob, compressed with zstd if that is accepted and saves bytes; Sheaf-Size is the size of the blob", answer: octets},
 	{route: "GET /v1/blobs/{digest}/held", summary: "Whether the coordinator still has a public blob; for mirrors", answer: protocol.HeldView{}},
 	{route: "PUT /v1/blobs/{digest}", summary: "Uploads a publisher's blob", body: octets, signed: byUploader},
+	{route: "PUT /v1/private/{digest}", summary: "Uploads a file for a private job", body: octets, signed: byUploader},
+	{route: "GET /v1/signin", summary: "A code that signs one browser in", answer: protocol.SignInView{}, signed: byAccount},
 	{route: "PUT /v1/outputs/{attempt}/{digest}", summary: "Uploads an output of an attempt", body: octets, signed: byUploader},
 	{route: "POST /v1/requests", summary: "A signed request of a host or an account, in a frame of its own (docs/build/protocol.md)", body: frames, answer: frames, signed: inFrame},
 	{route: "GET /v1/disputes/{attempt}", summary: "The differing results at a task, for the referee that is to settle it", answer: protocol.TaskView{}, signed: byReferee},
@@ -163,6 +167,11 @@ var operations = []operation{
 	{route: "GET /tab/{version}/{name}", summary: "A file of the client that computes in a tab of /give", answer: octets},
 	{route: "GET /download/{name}", summary: "A program or package that /give offers, the list of digests, or its signature", answer: octets},
 	{route: "GET /bring", summary: "How to bring a computation", answer: html},
+	{route: "GET /join/{code}", summary: "How to use an invitation", answer: html},
+	{route: "GET /signin", summary: "Exchanges a code for a session cookie, and redirects", query: []string{"code", "job"}},
+	{route: "POST /signout", summary: "Deletes the session cookie, and redirects"},
+	{route: "POST /jobs/{job}/cancel", summary: "Cancels a job of the account that has signed in, and redirects"},
+	{route: "POST /jobs/{job}/retry", summary: "Retries the failed tasks of a job of the account that has signed in, and redirects"},
 	{route: "GET /api", summary: "What programs can read, for people", answer: html},
 	{route: "GET /assets/{path}", summary: "What pages refer to", answer: octets},
 
@@ -194,6 +203,7 @@ var parameters = map[string]schema{
 	"path":    {"type": "string", "description": "may have slashes"},
 	"version": {"type": "string", "description": "of the files for tabs, as /give names it"},
 	"name":    {"type": "string", "description": "name of the file, such as sheaf-linux-amd64"},
+	"code":    {"type": "string", "description": "of an invitation"},
 	"team":    {"type": "string", "description": "name of the team"},
 	"project": {"type": "string", "description": "name of the project"},
 }

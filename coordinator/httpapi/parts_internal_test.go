@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/coordinator/forward"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
@@ -20,7 +21,7 @@ func (fullStore) Open(context.Context, task.Digest) (storage.Blob, error) {
 }
 
 func TestFullCoordinatorSendsACacheToTheNextOne(t *testing.T) {
-	s := New(Config{Public: fullStore{}, Refusal: protocol.AsError})
+	s := New(Config{Public: fullStore{}, Refusal: protocol.AsError, Forward: forward.New(forward.Config{NotYet: func() error { return nil }})})
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, protocol.PartPath(task.Sum(nil), 0, 1), nil))
 	if w.Code != http.StatusTooManyRequests || !strings.Contains(w.Body.String(), "no disk space") {

@@ -52,7 +52,7 @@ func (s *Server) jobs(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Views.Jobs(r.Context(), s.Signer(r), answer.Query(r, "name"), first, before), nil
+	return s.Views.Jobs(r.Context(), s.Visitor(r), answer.Query(r, "name"), first, before), nil
 }
 
 // queriedJob returns the job ID in a query parameter, or zero if the parameter is missing.
@@ -66,9 +66,9 @@ func queriedJob(r *http.Request, name string) (id task.JobID, _ error) {
 }
 
 func (s *Server) serveSpec(w http.ResponseWriter, r *http.Request) error {
-	spec, err := s.Views.Spec(r.PathValue("job"))
+	spec, err := s.Views.Spec(r.PathValue("job"), s.Visitor(r))
 	if err == nil {
-		answer.Send(w, http.StatusOK, protocol.ContentType, "", spec)
+		answer.Send(w, http.StatusOK, protocol.ContentType, "no-store", spec)
 	}
 	return err
 }
@@ -86,7 +86,7 @@ func (s *Server) kept(r *http.Request) (_ any, err error) {
 			return nil, protocol.Refuse(protocol.CodeMalformed, "%s: expected a whole number", name)
 		}
 	}
-	return s.Views.Kept(f, s.Signer(r)), nil
+	return s.Views.Kept(f, s.Visitor(r)), nil
 }
 
 func (s *Server) host(r *http.Request) (any, error) {

@@ -35,7 +35,7 @@ func (s *Server) level(r *http.Request) (l views.Level, err error) {
 	if err != nil {
 		return l, err
 	}
-	l, err = s.Views.Level(r.PathValue("job"), number, s.Signer(r))
+	l, err = s.Views.Level(r.PathValue("job"), number, s.Visitor(r))
 	l.Provisional = l.Provisional && isSet(r, "accepted")
 	return l, err
 }
@@ -86,6 +86,8 @@ func (s *Server) serveOutput(w http.ResponseWriter, r *http.Request) error {
 	want := "released"
 	if l.Provisional {
 		want = "accepted"
+	}
+	if l.Provisional || answer.Personal(r) {
 		w.Header().Set("Cache-Control", "no-store")
 	}
 	if t == nil || t.Fail != 0 {
@@ -151,9 +153,9 @@ func (s *Server) errata(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Views.Errata(r.Context(), r.PathValue("job"), from, limit)
+	return s.Views.Errata(r.Context(), r.PathValue("job"), s.Visitor(r), from, limit)
 }
 
 func (s *Server) disagreement(r *http.Request) (any, error) {
-	return s.Views.Disagreement(r.Context(), r.PathValue("job"), s.Signer(r))
+	return s.Views.Disagreement(r.Context(), r.PathValue("job"), s.Visitor(r))
 }

@@ -22,6 +22,7 @@ func (s *Server) routes() answer.Routes {
 	routes := answer.Routes{
 		"POST " + protocol.PathRequests:                      answer.Always(s.Requests.ServeHTTP),
 		"PUT " + protocol.PathBlobs + "{digest}":             s.Uploads.ServeBlob,
+		"PUT " + protocol.PathPrivateBlobs + "{digest}":      s.Uploads.ServePrivate,
 		"PUT " + protocol.PathOutputs + "{attempt}/{digest}": s.Uploads.ServeOutput,
 
 		"PUT " + protocol.PathOperatorBlobs + "{area}/{digest}": s.Uploads.ServeRepair,
@@ -36,8 +37,8 @@ func (s *Server) routes() answer.Routes {
 		protocol.PathLog + "key":            local(asText(s.logKey)),
 		protocol.PathLog + "tile/{path...}": s.serveTile,
 
-		protocol.PathBlobs + "{digest}":      s.serveBlob,
-		protocol.PartPattern:                 s.servePart(),
+		protocol.PathBlobs + "{digest}":      local(s.serveBlob),
+		protocol.PartPattern:                 local(s.servePart()),
 		protocol.PathBlobs + "{digest}/held": answer.JSON(s.held),
 
 		protocol.PathCluster: s.serveCluster,
@@ -61,7 +62,7 @@ func (s *Server) readings() map[string]answer.Reading {
 	return map[string]answer.Reading{
 		protocol.PathJobs:       s.jobs,
 		protocol.PathKept:       s.kept,
-		pathJob:                 func(r *http.Request) (any, error) { return s.Views.Status(r.PathValue("job"), s.Signer(r)) },
+		pathJob:                 func(r *http.Request) (any, error) { return s.Views.Status(r.PathValue("job"), s.Visitor(r)) },
 		pathJob + "/errata":     s.errata,
 		pathLevel + "/results":  pageOf(s, s.Views.Results),
 		pathLevel + "/attempts": pageOf(s, s.Views.Attempts),

@@ -19,6 +19,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/forward"
 	"github.com/sheafgrid/sheaf/coordinator/ledgerlog"
 	"github.com/sheafgrid/sheaf/coordinator/members"
+	"github.com/sheafgrid/sheaf/coordinator/private"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/coordinator/uploads"
 	"github.com/sheafgrid/sheaf/coordinator/views"
@@ -36,6 +37,7 @@ type Config struct {
 	Log             *ledgerlog.Log
 	Members         *members.Members
 	Public, Outputs Store
+	Private         *private.Files
 	DirectPublic    storage.Direct // lets clients download public blobs from a bucket; may be nil
 
 	Views    *views.Reader
@@ -66,7 +68,7 @@ func (s *Server) Mount(routes answer.Routes) {
 	for pattern, serve := range routes {
 		s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if err := serve(w, r); err != nil {
-				s.fail(w, err)
+				s.fail(w, r, err)
 			}
 		})
 	}

@@ -114,7 +114,7 @@ func (f fixed) View(fn func(*state.State)) { fn(f.state) }
 
 // WalkLive is Walk on a running node. It calls the library only between views.
 func WalkLive(ctx context.Context, node Node, lib Library) error {
-	w := walker{node, lib}
+	w := walker{node, lib, Public}
 	var jobs []task.JobNumber
 	var steps []*task.JobSpec
 	w.View(func(s *state.State) {
@@ -138,7 +138,7 @@ func WalkLive(ctx context.Context, node Node, lib Library) error {
 		}
 	}
 	for _, spec := range steps {
-		if err := w.inputs(ctx, spec, fmt.Sprintf("chain step %s: ", spec.Name), false); err != nil {
+		if err := w.forJob(spec).inputs(ctx, spec, fmt.Sprintf("chain step %s: ", spec.Name), false); err != nil {
 			return err
 		}
 	}
@@ -147,7 +147,16 @@ func WalkLive(ctx context.Context, node Node, lib Library) error {
 
 type walker struct {
 	Node
-	lib Library
+	lib   Library
+	files Area // where the current job has its inputs, indexes and sheaves
+}
+
+// forJob returns the walker for a job.
+func (w *walker) forJob(spec *task.JobSpec) *walker {
+	if spec.Private != nil {
+		return &walker{w.Node, w.lib, Outputs}
+	}
+	return &walker{w.Node, w.lib, Public}
 }
 
 // permanent takes the programs, the public log and the records of archived jobs.
@@ -185,20 +194,28 @@ func (w *walker) copyJob(n task.JobNumber) (j state.Job, spec *task.JobSpec, ind
 // inputs takes what a specification names beside its programs.
 func (w *walker) inputs(ctx context.Context, spec *task.JobSpec, what string, spent bool) error {
 	var need []Needed
-	add := func(d task.Digest, size int64, what string) {
+	if spec.Private != nil {
+		state.JobPrograms(spec, func(d task.Digest) {
+			need = append(need, Needed{Area: w.files, Digest: d, Size: UnknownSize, For: what + "its program"})
+		})
+	}
+	add := func(d task.Digest, size int64, name string) {
+		if spec.Private != nil { // everyone can see what is lost
+			name = "one of its inputs"
+		}
 		if !d.IsZero() {
-			need = append(need, Needed{Area: Public, Digest: d, Size: size, For: what, Spent: spent})
+			need = append(need, Needed{Area: w.files, Digest: d, Size: size, For: what + name, Spent: spent})
 		}
 	}
 	if lock := spec.Lock(); lock != nil && spent {
-		need = append(need, Needed{Area: Public, Digest: lock.Blob, Size: lock.Size, For: what + "its environment's lock"})
+		need = append(need, Needed{Area: w.files, Digest: lock.Blob, Size: lock.Size, For: what + "its environment's lock"})
 	}
 	for _, in := range spec.AllInputs() {
-		add(in.Blob, in.Size, what+"its input "+in.Path)
-		add(in.Pieces, task.PieceListSize(in.Size), what+"the piece list of its input "+in.Path)
+		add(in.Blob, in.Size, "its input "+in.Path)
+		add(in.Pieces, task.PieceListSize(in.Size), "the piece list of its input "+in.Path)
 	}
 	if spec.Split.Kind == task.SplitLines {
-		add(spec.Split.Lines.Blob, spec.Split.Lines.Size, what+"its split.lines file")
+		add(spec.Split.Lines.Blob, spec.Split.Lines.Size, "its split.lines file")
 	}
 	if spec.Split.Kind == task.SplitLines || spec.Split.Kind == task.SplitTable {
 		pages, err := w.pages(ctx, spec.Split.Index(), what, spent && !state.KeepsIndex(spec))
@@ -209,7 +226,7 @@ func (w *walker) inputs(ctx context.Context, spec *task.JobSpec, what string, sp
 			err = cmp.Or(err, w.lib.Open(ctx, some, func(_ int, b []byte) error {
 				files, _, err := spec.Split.Table.Files(b)
 				for _, f := range files {
-					add(f.Blob, f.Size, what+"its input "+f.Name)
+					add(f.Blob, f.Size, "its input "+f.Name)
 				}
 				return err
 			}))
@@ -231,6 +248,7 @@ func (w *walker) job(ctx context.Context, n task.JobNumber) error {
 	if spec == nil {
 		return nil
 	}
+	w = w.forJob(spec)
 	what, spent := fmt.Sprintf("job %s: ", j.ID), j.State != state.JobRunning
 	if err := w.inputs(ctx, spec, what, spent && !state.KeepsInputs(&j, spec)); err != nil {
 		return err
@@ -251,14 +269,14 @@ func (w *walker) job(ctx context.Context, n task.JobNumber) error {
 
 // pages takes the list of an index, and returns the pages that it names.
 func (w *walker) pages(ctx context.Context, list task.Digest, what string, spent bool) (pages []Needed, _ error) {
-	first := []Needed{{Area: Public, Digest: list, Size: UnknownSize, For: what + "its index", Spent: spent}}
+	first := []Needed{{Area: w.files, Digest: list, Size: UnknownSize, For: what + "its index", Spent: spent}}
 	err := w.lib.Open(ctx, first, func(_ int, b []byte) error {
 		for i := range uint64(len(b) / len(task.Digest{})) {
 			d, err := task.PageDigest(b, i)
 			if err != nil {
 				return fmt.Errorf("%sits index: %w", what, err)
 			}
-			pages = append(pages, Needed{Area: Public, Digest: d, Size: UnknownSize, For: what + "a page of its index", Spent: spent})
+			pages = append(pages, Needed{Area: w.files, Digest: d, Size: UnknownSize, For: what + "a page of its index", Spent: spent})
 		}
 		return nil
 	})
@@ -279,7 +297,7 @@ func (w *walker) index(ctx context.Context, list task.Digest, of Origin, what st
 			for _, in := range p.Inputs {
 				below := Origin{Job: of.Job, Level: of.Level - 1, Task: in.Index}
 				for _, f := range in.Outputs {
-					need = append(need, Needed{Area: Public, Digest: f.Digest, Size: f.Size, For: below.describe("the reduction's input from", in.Index), Of: below, Spent: spent})
+					need = append(need, Needed{Area: w.files, Digest: f.Digest, Size: f.Size, For: below.describe("the reduction's input from", in.Index), Of: below, Spent: spent})
 				}
 			}
 			return err
@@ -317,7 +335,7 @@ func (w *walker) sealed(ctx context.Context, n task.JobNumber, id task.StageID, 
 // large for the pack.
 func (w *walker) sheaf(ctx context.Context, part *state.Part, of Origin) error {
 	what := of.describe("the sheaf from", part.Chunk*state.ChunkTasks)
-	need := []Needed{{Area: Public, Digest: part.Sheaf, Size: UnknownSize, For: what, Of: Origin{Sheaf: part.Sheaf}}}
+	need := []Needed{{Area: w.files, Digest: part.Sheaf, Size: UnknownSize, For: what, Of: Origin{Sheaf: part.Sheaf}}}
 	var tasks []packedTask
 	err := w.lib.Open(ctx, need, func(_ int, b []byte) error {
 		s, err := sheaves.Decode(b)

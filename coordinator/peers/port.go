@@ -96,7 +96,8 @@ func Listen(cfg Config, bind string) (*Port, error) {
 	}
 	p := &Port{Places: &Places{}, cfg: cfg, complaints: pace.Seldom{Pause: 10 * time.Second}}
 	p.raft, p.http = newEntrance(p), newEntrance(p)
-	p.client = &http.Client{Transport: p.transport(func(ctx context.Context, node task.NodeID) (net.Conn, error) {
+	passOn := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // a redirect is for the browser
+	p.client = &http.Client{CheckRedirect: passOn, Transport: p.transport(func(ctx context.Context, node task.NodeID) (net.Conn, error) {
 		return p.find(ctx, node, cfg.Address(node), speakHTTP)
 	})}
 	p.own = &Renewing{now: cfg.Now, make: func(now time.Time) (*tls.Certificate, error) {

@@ -10,7 +10,7 @@ import (
 )
 
 func (c *checker) sizeOf(what string, digest task.Digest) (int64, error) {
-	b, err := c.Public.Open(c.ctx, digest)
+	b, err := c.blobs.Open(c.ctx, digest)
 	if err != nil {
 		return 0, blobRefusal(what, digest, err)
 	}
@@ -18,7 +18,7 @@ func (c *checker) sizeOf(what string, digest task.Digest) (int64, error) {
 }
 
 func (c *checker) readPublic(what string, digest task.Digest, limit int64) ([]byte, error) {
-	b, err := c.Public.ReadAll(c.ctx, digest, limit)
+	b, err := c.blobs.ReadAll(c.ctx, digest, limit)
 	return b, blobRefusal(what, digest, err)
 }
 
@@ -37,7 +37,7 @@ func blobRefusal(what string, digest task.Digest, err error) error {
 
 // keep makes a majority keep blobs until the entry that refers to them is logged.
 func (c *checker) keep(digests ...task.Digest) error {
-	err := c.Public.Keep(c.ctx, digests...)
+	err := c.blobs.Keep(c.ctx, digests...)
 	switch {
 	case err == nil:
 		return nil

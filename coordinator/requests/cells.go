@@ -40,14 +40,18 @@ func (j *submission) checkCells(pages [][]byte) error {
 	return nil
 }
 
-// publishResult copies an output into the public blobs, as if the sender had downloaded it and uploaded it again. It
-// reads as a stranger would, so a digest gives no access to a result that is not final (T3).
+// publishResult copies an output into the job's files, as if the sender had downloaded it and uploaded it again. It reads
+// only final results (T3), and private ones only for a private job.
 func (j *submission) publishResult(c task.Cell, job task.JobID, index uint64) error {
-	level, err := j.Views.Level(job.String(), 0, task.Key{})
+	var reader task.Key
+	if j.spec.Private != nil {
+		reader = j.by.key
+	}
+	level, err := j.Views.Level(job.String(), 0, reader)
 	if err != nil {
 		return err
 	}
-	level.From, level.Limit = index, 1
+	level.From, level.Limit, level.Provisional = index, 1, false
 	page, err := j.Views.Results(j.ctx, level)
 	if err != nil {
 		return err
@@ -63,5 +67,5 @@ func (j *submission) publishResult(c task.Cell, job task.JobID, index uint64) er
 		return answer.Unreadable("input "+c.Name, c.Blob, err)
 	}
 	defer output.Close()
-	return j.Upload(j.ctx, j.from, j.by.key, c.Blob, c.Size, io.NewSectionReader(output, 0, c.Size))
+	return j.Upload(j.ctx, j.from, j.by.key, j.spec.Private != nil, c.Blob, c.Size, io.NewSectionReader(output, 0, c.Size))
 }

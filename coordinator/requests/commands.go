@@ -8,12 +8,13 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // execute carries out a signed request other than an exchange, by proposing a command to the log.
 func (s *Server) execute(r *http.Request, e *protocol.Envelope) (*protocol.Done, error) {
 	ctx, q := r.Context(), state.RequestOf(e)
-	check := &checker{Config: &s.Config, programs: s.programs, files: s.files, ctx: ctx, from: r, q: q}
+	check := &checker{Config: &s.Config, programs: s.programs, files: s.files, blobs: s.Public, ctx: ctx, from: r, q: q}
 	var result state.Result
 	var known bool
 	now := s.Node.Now()
@@ -22,7 +23,7 @@ func (s *Server) execute(r *http.Request, e *protocol.Envelope) (*protocol.Done,
 	s.Node.View(func(v *state.State) {
 		result, known = v.Sessions.Precheck(q, now)
 		_, account := v.AccountByKey(q.Key)
-		stranger = !account && e.Purpose != protocol.PurposeEnrol && e.Purpose != protocol.PurposeCreateProject && e.Purpose != protocol.PurposeReplaceOperator
+		stranger = !account && e.Purpose != protocol.PurposeEnrol && e.Purpose != protocol.PurposeCreateProject && e.Purpose != protocol.PurposeReplaceOperator && e.Purpose != protocol.PurposeJoin
 		banned = v.Registry.AccountBanned(q.Key, now).Worded()
 		check.by, check.admin = sender{q.Key, v.Registry.Guest(q.Key)}, v.Cluster().Role(q.Key) == protocol.RoleAdmin
 	})
@@ -73,6 +74,7 @@ type checker struct {
 	*Config
 	programs *programs
 	files    *queues
+	blobs    Store // where the request's files must be
 
 	ctx   context.Context
 	from  *http.Request
@@ -110,7 +112,8 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 	case protocol.PurposeCancel:
 		return prepared(e, c.cancel)
 	case protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan,
-		protocol.PurposeSetMinClient, protocol.PurposeServeBOINC, protocol.PurposeForget, protocol.PurposeGiveNotice:
+		protocol.PurposeSetMinClient, protocol.PurposeServeBOINC, protocol.PurposeForget, protocol.PurposeGiveNotice,
+		protocol.PurposeShare, protocol.PurposeSetAccess, protocol.PurposeJoin:
 		return c.prepareVersioned(e)
 	case protocol.PurposeSetPublishers:
 		return prepared(e, func(p *protocol.SetPublishers) (state.Command, error) {
@@ -151,6 +154,16 @@ func (c *checker) prepareVersioned(e *protocol.Envelope) (state.Command, error) 
 		return prepared(e, func(p *protocol.Forget) (state.Command, error) { return &state.Forget{Request: c.q, Job: p.Job}, nil })
 	case protocol.PurposeGiveNotice:
 		return prepared(e, c.giveNotice)
+	case protocol.PurposeShare:
+		return prepared(e, func(p *protocol.Share) (state.Command, error) {
+			return &state.ShareJob{Request: c.q, Share: *p}, errors.Join(checkListed(p.Add), checkListed(p.Remove))
+		})
+	case protocol.PurposeSetAccess:
+		return prepared(e, func(p *protocol.SetAccess) (state.Command, error) {
+			return &state.SetAccess{Request: c.q, Access: *p}, nil
+		})
+	case protocol.PurposeJoin:
+		return prepared(e, c.join)
 	case protocol.PurposeBan:
 		return prepared(e, func(p *protocol.Ban) (state.Command, error) {
 			return &state.SetBan{Request: c.q, Ban: *p}, checkReason(p.Reason)
@@ -174,11 +187,27 @@ func prepared[T any](e *protocol.Envelope, prepare func(*T) (state.Command, erro
 // scripts send requests within a new cluster's first second.
 func (c *checker) raiseVersion() error { return c.Members.RaiseVersion(c.ctx) }
 
+func (c *checker) join(p *protocol.Join) (state.Command, error) {
+	join, now := &state.Join{Request: c.q, Code: task.Sum([]byte(p.Code)), Name: p.Name}, c.Node.Now()
+	err := CheckText("account name", p.Name, 64)
+	c.Node.View(func(v *state.State) {
+		if why := join.Refuse(v, now); why != nil {
+			err = why.Worded()
+		}
+	})
+	return join, err
+}
+
 func (c *checker) enrol(p *protocol.Enrol) (state.Command, error) {
 	if !protocol.VerifyCertificate(p.Account, c.q.Key, p.Certificate) {
 		return nil, protocol.Refuse(protocol.CodeBadSignature, "account %s did not certify host %s", p.Account, c.q.Key)
 	}
 	err := errors.Join(CheckText("account name", p.AccountName, 64), CheckText("host name", p.HostName, 64), p.Facts.Check())
+	c.Node.View(func(v *state.State) {
+		if !v.Registry.Admits(p.Account) {
+			err = ErrMembersOnly
+		}
+	})
 	if p.Referee != "" {
 		err = errors.Join(err, checkHandles(p.Referee))
 	}

@@ -24,6 +24,9 @@ func (c *checker) publish(p *protocol.Publish) (state.Command, error) {
 	if err := checkHandles(p.Project, p.App); err != nil {
 		return nil, err
 	}
+	if p.Private {
+		c.blobs = c.Private.Of(c.q.Key)
+	}
 	if err := c.checkProgram("program", p.Program, p.Meter, task.MaxMemory); err != nil {
 		return nil, err
 	}
@@ -34,8 +37,8 @@ func (c *checker) publish(p *protocol.Publish) (state.Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	command := &state.Publish{Request: c.q, Project: p.Project, App: p.App, Program: p.Program, Meter: p.Meter, Size: uint64(size), Signature: p.Signature, Image: task.IsImage(p.Meter)}
-	if command.Image || wasm.Large(p.Meter) {
+	command := &state.Publish{Request: c.q, Project: p.Project, App: p.App, Program: p.Program, Meter: p.Meter, Size: uint64(size), Signature: p.Signature, Image: task.IsImage(p.Meter), Private: p.Private}
+	if command.Image || p.Private || wasm.Large(p.Meter) {
 		err = c.raiseVersion()
 	}
 	return command, err

@@ -42,7 +42,7 @@ func TestProgramsAreLookedThroughOnce(t *testing.T) {
 	m.Memory(2)
 	m.Function("_start", "", "")
 	l := &library{program: m.Bytes()}
-	s := &checker{ctx: t.Context(), Config: &Config{Inspect: InspectHere, Public: l}, programs: newPrograms()}
+	s := &checker{ctx: t.Context(), Config: &Config{Inspect: InspectHere}, blobs: l, programs: newPrograms()}
 	digest := task.Sum(l.program)
 	check := func(pages uint64) error {
 		return s.checkProgram("program", digest, wasm.BaseMeter, pages*task.WasmPage)

@@ -20,9 +20,11 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/coordinator/forward"
+	"github.com/sheafgrid/sheaf/coordinator/private"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -58,9 +60,10 @@ type Config struct {
 	Dispatch *dispatch.Dispatcher
 	Members  Members
 	Public   Store
+	Private  *private.Files
 	Archive  *archive.Archive
 	Views    *views.Reader
-	Upload   func(ctx context.Context, from *http.Request, by task.Key, digest task.Digest, size int64, r io.Reader) error // stores a public blob within an account's quota; may be set after New
+	Upload   func(ctx context.Context, from *http.Request, by task.Key, private bool, digest task.Digest, size int64, r io.Reader) error // stores a blob within an account's quota; may be set after New
 	LogKey   func() (string, error)
 	Checks   Checks // may be set after New, but before the first request
 	Forward  *forward.Forwarder
@@ -168,11 +171,32 @@ func (s *Server) Exchange(r *http.Request, e *protocol.Envelope) (*protocol.Exch
 	return reply.Exchange, nil
 }
 
+// OnBehalf carries out a request on the leader, for an account that the caller has authenticated.
+func (s *Server) OnBehalf(r *http.Request, account task.Key, purpose protocol.Purpose, payload any) (*protocol.Done, error) {
+	e := &protocol.Envelope{Cluster: s.Cluster, Key: account, Session: task.SessionID(rand.Uint64()), Opened: s.Node.Now(), Number: 1, Purpose: purpose, Payload: wire.Marshal(payload)}
+	reply, err := s.carryOut(r, e)
+	if err != nil {
+		return nil, err
+	}
+	return reply.Done, nil
+}
+
+// ErrMembersOnly is the refusal for everyone else in such a cluster.
+var ErrMembersOnly = protocol.Refuse(protocol.CodeNotAllowed, "this cluster is for members only; ask its operator for an invitation, and use that link as the cluster's address")
+
+// admits reports whether the sender may use the cluster, or is asking for something that has its own check.
+func (s *Server) admits(e *protocol.Envelope) (ok bool) {
+	s.Node.View(func(v *state.State) { ok = v.Registry.Admits(e.Key) })
+	return ok || e.Purpose == protocol.PurposeEnrol || e.Purpose == protocol.PurposeJoin || e.Purpose == protocol.PurposeReplaceOperator
+}
+
 // carryOut executes an authenticated request on the leader.
 func (s *Server) carryOut(r *http.Request, e *protocol.Envelope) (reply *protocol.Reply, err error) {
 	defer s.underway.Begin()()
 	reply = &protocol.Reply{}
-	if e.Purpose == protocol.PurposeExchange {
+	if !s.admits(e) {
+		err = ErrMembersOnly
+	} else if e.Purpose == protocol.PurposeExchange {
 		x, began := s.replies.get(), time.Now()
 		err = s.Dispatch.Exchange(r.Context(), s.Forward.Network(r), e, x)
 		if err == nil {

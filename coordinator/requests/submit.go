@@ -33,6 +33,11 @@ func (c *checker) submit(p *protocol.Submit) (state.Command, error) {
 	if len(spec.Results) > 0 {
 		return nil, protocol.Refuse(protocol.CodeInvalid, "results: only a step in a chain can read the results of other jobs")
 	}
+	if spec.Private != nil && spec.Private.Salt.IsZero() {
+		return nil, protocol.Refuse(protocol.CodeInvalid, "private: the job needs a random salt")
+	} else if spec.Private != nil {
+		c.blobs = c.Private.Of(c.q.Key)
+	}
 	if err := c.admit(p.Project, spec); err != nil {
 		return nil, err
 	}
@@ -48,8 +53,21 @@ func (c *checker) submitChain(p *protocol.SubmitChain) (state.Command, error) {
 	specs := make([]*task.JobSpec, len(chain.Steps))
 	for i := range specs {
 		specs[i] = &chain.Steps[i].Job
+		if specs[i].Private != nil || c.followsPrivate(&chain.Steps[i]) {
+			return nil, protocol.Refuse(protocol.CodeInvalid, "a chain is public, so it can neither have a private step nor read a private job; publish that job first")
+		}
 	}
 	return &state.SubmitChain{Request: c.q, Project: p.Project, Chain: p.Chain, Keep: p.Keep, Refereeing: p.Refereeing}, c.admit(p.Project, specs...)
+}
+
+func (c *checker) followsPrivate(step *task.Step) (hidden bool) {
+	c.Node.View(func(v *state.State) {
+		hidden = slices.ContainsFunc(step.After, func(l task.Link) bool {
+			n, ok := v.JobByID(l.Job)
+			return ok && v.Work.Hidden(n)
+		})
+	})
+	return hidden
 }
 
 // forecast estimates how long a job will wait for its first result, and rejects a deadline that is shorter than that.
@@ -216,7 +234,7 @@ func (j *submission) checkInputs() error {
 
 func (j *submission) openInput(path string, digest task.Digest, size int64) (storage.Blob, error) {
 	j.named = append(j.named, digest)
-	b, err := j.Public.Open(j.ctx, digest)
+	b, err := j.blobs.Open(j.ctx, digest)
 	if err == nil && b.Size() != size {
 		err = protocol.Refuse(protocol.CodeInvalid, "input %s: the job declares %d bytes, but the blob has %d", path, size, b.Size())
 		return nil, errors.Join(err, b.Close())

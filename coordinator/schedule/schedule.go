@@ -282,9 +282,11 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 	return picks
 }
 
-// unable says why the host's client or its size rules out a job's tasks, if they do.
+// unable says why the host's client, its owner or its size rules out a job's tasks, if they do.
 func (c *contact) unable(j *job) task.Reason {
 	switch {
+	case j.Private != nil && (!c.host.Private || !j.Private.Admits(c.host.Key, c.host.Site)):
+		return task.ReasonNoJobs // none that it could be told about
 	case j.App != "" && c.host.RunsApps():
 		if j.Scratch+j.Disk > c.host.ImageRoom {
 			return task.ReasonImage

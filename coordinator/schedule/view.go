@@ -96,6 +96,7 @@ type JobFacts struct {
 	Pinned    bool       // it is judged by the rules for pinned images
 	Pool      pinned.Set // if so: the classes that check each other
 	Regions   *task.Regions
+	Private   *task.Privacy
 	Long      bool // a task may run for longer than a floor may be lent
 	Reduces   bool // the stage is a level of the reduction
 	Wall      task.Millis
@@ -114,6 +115,9 @@ type JobFacts struct {
 type Host struct {
 	ID          task.HostID
 	Account     task.AccountID
+	Key         task.Key // its account's
+	Site        bool     // that account is a trusted site
+	Private     bool     // it may compute private jobs: its client can, and no partner has lent it
 	Machine     uint64   // which machine of a trusted site it runs on; 0 for other accounts
 	Open        int      // attempts it holds
 	MayHold     int      // attempts it may hold

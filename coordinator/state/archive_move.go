@@ -144,7 +144,11 @@ func (s *Archive) add(ids []task.JobID, stored []ArchivePage) {
 		for _, id := range ids[:p.Records] {
 			if n, ok := s.state.JobByID(id); ok {
 				s.count(n)
-				pages.Put(&s.jobs.Table, uint32(n), s.Job(n)).Page = page
+				stub := s.Job(n)
+				if s.state.Work.specs[n].Private != nil {
+					stub.Name = 0 // or a search would confirm a guess
+				}
+				pages.Put(&s.jobs.Table, uint32(n), stub).Page = page
 				s.index(&s.jobs, uint32(n))
 			} else {
 				n, _ := s.state.Chains.ByID(id)

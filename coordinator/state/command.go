@@ -143,6 +143,9 @@ var kinds = map[uint16]kind{
 	82:           {make: command[FoldHosts], since: 4},
 	83:           {make: command[ImportBoinc], since: 4},
 	84:           {make: command[AddOutput], since: 4},
+	85:           {make: command[ShareJob], since: 4},
+	86:           {make: command[SetAccess], since: 4},
+	87:           {make: command[Join], since: 4},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

@@ -175,6 +175,8 @@ func (s *reviser) correct(stage task.StageID, exam task.JobNumber, exams []Exam,
 		if j := s.work.jobs.At(st.Job); int(st.Level)+1 < len(j.Stages) {
 			s.work.setRevised(j.Stages[st.Level+1], 0) // what was made of it is to be made anew
 		}
+		privacy := s.work.specs[st.Job].Private
+		e.Was.Output, now.Output = privacy.Conceal(e.Was.Output), privacy.Conceal(now.Output)
 		s.log.add(&protocol.AnnouncedErratum{
 			Job: s.work.jobs.At(st.Job).ID, Level: st.Level, Task: e.Index, Was: e.Was, Now: &now,
 			By:       &protocol.TaskName{Job: s.work.jobs.At(exam).ID, Task: uint64(k)},

@@ -18,6 +18,7 @@ type jobTable struct {
 	children  map[task.JobID][]task.JobNumber // the jobs in memory that examine or continue each job, in order
 	specs     []*task.JobSpec                 // by JobNumber, decoded
 	active    []task.JobNumber                // running, in the order of submission
+	private   pages.Set[task.JobNumber]       // see PrivateJobs; it may include archived jobs
 	forgotten uint64                          // jobs
 }
 
@@ -131,6 +132,7 @@ func (s *jobTable) parentOf(n task.JobNumber) task.JobID {
 func (s *jobTable) indexJob(n task.JobNumber) {
 	j := s.jobs.At(n)
 	s.numbers[j.ID] = n
+	s.private.Put(n, s.specs[n].Private != nil)
 	if j.State == JobRunning {
 		s.active = append(s.active, n)
 	}

@@ -69,6 +69,9 @@ func (s *Work) announceRelease(stage task.StageID, c uint64) {
 		}
 		a.Others = task.Sum(others)
 	}
+	if privacy := s.specs[st.Job].Private; privacy != nil {
+		s.concealRelease(stage, &a, privacy)
+	}
 	s.log.add(&a)
 	s.waited(st.Job)
 }
@@ -80,10 +83,11 @@ func (s *Trust) announceVerdict(a *Attempt) {
 	if st.Bound == 0 {
 		return
 	}
+	evidence := task.Sum(s.work.appendLeaf(task.Leaf(uint64(a.Index), a.Exit, a.Output), a.Stage, uint64(a.Index)))
 	s.log.add(&protocol.AnnouncedVerdict{
 		Host: s.registry.hosts.At(a.Host).Key, Program: s.work.programOf(a.Stage).Program,
 		Job: s.work.jobOf(a.Stage).ID, Level: st.Level, Task: uint64(a.Index),
-		Evidence: task.Sum(s.work.appendLeaf(task.Leaf(uint64(a.Index), a.Exit, a.Output), a.Stage, uint64(a.Index))),
+		Evidence: s.work.specs[st.Job].Private.Conceal(evidence),
 	})
 }
 

@@ -53,6 +53,10 @@ type Cluster struct {
 
 	Attendance Attendance `msgpack:"E,omitempty" since:"4"`
 	Archived   *Totals    `msgpack:"A,omitempty" since:"4"` // of the jobs in Archive; replaced, but never modified
+
+	HasPrivate  bool         `msgpack:"HP,omitempty" since:"4"` // a private job or program was ever submitted
+	MembersOnly bool         `msgpack:"MO,omitempty" since:"4"`
+	Invitations []Invitation `msgpack:"IN,omitempty" since:"4"` // replaced, but never modified
 }
 
 // Member is a coordinator that the cluster has had, or is about to have. What Raft makes of it, a voter or not, is
@@ -92,6 +96,8 @@ type Account struct {
 	TeamName string `msgpack:"T,omitempty" since:"3"`
 	// Site is its name as a trusted site. It outlasts the trust (Cluster.Sites), because jobs still name the site.
 	Site string `msgpack:"TS,omitempty" since:"3"`
+	// Approved lets it use the cluster even if that is for members only.
+	Approved bool `msgpack:"A,omitempty" since:"4"`
 }
 
 // Host is one volunteer machine. Its counts of results move at release only, so that nobody can watch a verdict being
@@ -170,6 +176,7 @@ type Version struct {
 	Erring    []string    `msgpack:"x,omitempty"` // processors (HostFacts.Arch) on which it leaves wrong results
 
 	Archived bool `msgpack:"A,omitempty" since:"4"` // an archived job ran it
+	Private  bool `msgpack:"P,omitempty" since:"4"` // only private jobs have used it, so its program is not a public blob
 }
 
 // JobState is how far a job is.
@@ -234,6 +241,7 @@ type Job struct {
 	Sites []SiteCount `msgpack:"TS,omitempty" since:"3"`
 
 	Refereeing Refereeing `msgpack:"F,omitempty" since:"4"`
+	Access     Access     `msgpack:"X,omitempty" since:"4"`
 }
 
 // Measured reports whether Stored has all of a job's results: Seal did not always say their size.

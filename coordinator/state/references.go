@@ -41,9 +41,20 @@ func (s *State) ProgramDigests(fn func(task.Digest)) {
 		}
 	}
 	for id, v := range s.Registry.versions.From(1) {
-		if forgotten, ran := spent[id]; ran && !forgotten || !ran && !v.Archived || needed[v.Program] {
+		if forgotten, ran := spent[id]; !v.Private && (ran && !forgotten || !ran && !v.Archived) || needed[v.Program] {
 			fn(v.Program)
 		}
+	}
+}
+
+// JobPrograms calls fn for each program of a job. Those of a private job are among its own files.
+func JobPrograms(spec *task.JobSpec, fn func(task.Digest)) {
+	fn(spec.Program)
+	if spec.Reduce != nil {
+		fn(spec.Reduce.Program)
+	}
+	if examiner, _ := spec.Examiner(); !examiner.IsZero() {
+		fn(examiner)
 	}
 }
 
@@ -115,6 +126,7 @@ type Part struct {
 	Chunk       uint64
 	Late        bool
 	Provisional bool // its job was cancelled before its release: it has the tasks that were decided, for the publisher
+	Private     bool // its sheaf is stored with the outputs
 	Sheaf       task.Digest
 	Pack        task.Digest // none if the accepted tasks left nothing behind
 	size        uint64      // tasks of the chunk
@@ -167,15 +179,16 @@ func (s *State) KeptParts(stage task.StageID, from, to uint64, fn func(Part)) (m
 // eachPart calls fn for what was sealed of a chunk and kept; late tasks come last.
 func (s *taskTable) eachPart(stage task.StageID, c uint64, fn func(Part)) {
 	k, size := s.chunkAt(stage, c), s.sizeOf(stage, c)
+	private := s.specs[s.stages.At(stage).Job].Private != nil
 	var late []uint16
 	if o := s.overflowed(stage, c); o != nil {
 		late = o.Late
 		if o.Sealed {
-			fn(Part{Chunk: c, Sheaf: o.Sheaf, Pack: o.Pack, size: size, late: late})
+			fn(Part{Chunk: c, Private: private, Sheaf: o.Sheaf, Pack: o.Pack, size: size, late: late})
 		}
 	}
 	if k.Sealed && !k.Sheaf.IsZero() {
-		fn(Part{Chunk: c, Late: late != nil, Provisional: !k.Released, Sheaf: k.Sheaf, Pack: k.Pack, size: size, late: late, root: k.Root})
+		fn(Part{Chunk: c, Private: private, Late: late != nil, Provisional: !k.Released, Sheaf: k.Sheaf, Pack: k.Pack, size: size, late: late, root: k.Root})
 	}
 }
 

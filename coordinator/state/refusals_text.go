@@ -106,6 +106,12 @@ const (
 	boincInUse
 	otherBoincImport
 	outputsTooLarge
+	jobIsPublic
+	tooManyReaders
+	continuesPrivate
+	badInvitation
+	tooManyInvitations
+	memberIsHost
 )
 
 // phrase identifies words that complete the text of a reason. These numbers are stored too.
@@ -136,6 +142,8 @@ const (
 	toChangeSites
 	toCancelJobs
 	toMoveBoinc
+	toChangeAccess
+	toChangeApproved
 )
 
 const badHandleText = "name %q: want 1 to %d of a-z, 0-9 and single dashes inside, and not all"
@@ -248,6 +256,12 @@ var reasons = map[reason]struct {
 	boincInUse:            {protocol.CodeConflict, "this cluster already has BOINC accounts of its own; move the project to a new cluster"},
 	otherBoincImport:      {protocol.CodeConflict, "this cluster has already imported other BOINC data, for project %s; repeat that import unchanged, or use a new cluster"},
 	outputsTooLarge:       {protocol.CodeTooLarge, "the task's files exceed its output limit of %d bytes"},
+	jobIsPublic:           {protocol.CodeConflict, "job %s is not a private job whose results are kept, so there is nothing to share"},
+	tooManyReaders:        {protocol.CodeTooLarge, "a private job can have %d readers; remove some first"},
+	continuesPrivate:      {protocol.CodeInvalid, "job %s is private, so a job that continues it must be private too"},
+	badInvitation:         {protocol.CodeNotAllowed, "this invitation has expired, has been used, or was not copied completely; ask the cluster's operator for a new one"},
+	tooManyInvitations:    {protocol.CodeTooLarge, "%d invitations are open already; withdraw some, or wait until they expire"},
+	memberIsHost:          {protocol.CodeInvalid, "%s is the key of a machine; name its account instead"},
 }
 
 var phrases = [...]string{
@@ -274,4 +288,6 @@ var phrases = [...]string{
 	toChangeSites:      "change the trusted sites",
 	toCancelJobs:       "cancel the jobs of others",
 	toMoveBoinc:        "move a BOINC project here",
+	toChangeAccess:     "change who may use it",
+	toChangeApproved:   "invite and withdraw members",
 }

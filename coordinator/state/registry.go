@@ -296,7 +296,8 @@ type Publish struct {
 	Size      uint64      `msgpack:"z"` // of the program, in bytes
 	Signature []byte      `msgpack:"g,omitempty"`
 	// Image marks a meter that older programs would announce as WebAssembly's.
-	Image bool `msgpack:"i,omitempty" since:"2"`
+	Image   bool `msgpack:"i,omitempty" since:"2"`
+	Private bool `msgpack:"P,omitempty" since:"4"`
 }
 
 func (c *Publish) apply(s *State) Answer { return s.Registry.publish(c) }
@@ -318,6 +319,9 @@ func (s *Registry) publish(c *Publish) Answer {
 		if of := s.versions.At(id).App; of != app {
 			return refuse(publishedAsOtherApp, c.Program.Short(), s.apps.At(of).Name, c.Project)
 		}
+		if !c.Private {
+			s.makePublic(id)
+		}
 		return Answer{Existed: true}
 	}
 	if !ok {
@@ -325,8 +329,9 @@ func (s *Registry) publish(c *Publish) Answer {
 		s.appOf[appKey] = app
 	}
 	s.versionOf[versionKey] = pages.Append(&s.versions, Version{
-		App: app, Program: c.Program, Meter: c.Meter, Signature: c.Signature, Published: s.cluster.Now,
+		App: app, Program: c.Program, Meter: c.Meter, Signature: c.Signature, Published: s.cluster.Now, Private: c.Private,
 	})
+	s.cluster.HasPrivate = s.cluster.HasPrivate || c.Private
 	s.log.add(&protocol.AnnouncedVersion{
 		Project: c.Project, App: c.App, Program: c.Program, Size: c.Size, Meter: c.Meter, Native: task.PlatformOf(c.Meter).String(),
 	})

@@ -104,6 +104,9 @@ func (s *jobTable) isSource(source, stage task.StageID) bool {
 		return false
 	}
 	had, asks := s.specs[earlier], s.specs[later]
+	if asks.Private == nil && s.Hidden(earlier) {
+		return false
+	}
 	return had.Reuse && !s.isForgotten(earlier) && had.Program == asks.Program && slices.Equal(had.Inputs, asks.Inputs) && checkedAsStrictly(had, asks)
 }
 

@@ -175,6 +175,9 @@ func (c *SubmitJob) apply(s *State) Answer {
 	if !spec.Continues.IsZero() && s.Archive.byID(spec.Continues).Project != project {
 		return refuse(noJobToContinue, c.Project, spec.Continues)
 	}
+	if first, ok := s.JobByID(spec.Continues); ok && spec.Private == nil && s.Work.Hidden(first) {
+		return refuse(continuesPrivate, spec.Continues)
+	}
 	job, why := s.Work.newJob(id, s.Registry.accountOf[c.Request.Key], project, spec)
 	if why != nil {
 		return refusal(why)
@@ -216,6 +219,7 @@ func (s *Work) addJob(job Job, spec *task.JobSpec, index task.Digest) task.JobNu
 	if job.Of != 0 && !s.sampled(job.Of) { // an old job's examinations keep the old rules too
 		job.Rules = min(job.Rules, sampledSince-1)
 	}
+	s.notePrivacy(&job, spec)
 	number := pages.Append(&s.jobs, job)
 	s.specs = append(s.specs, spec)
 	s.indexJob(number)

@@ -101,7 +101,7 @@ func (s *Sweeper) begin(ctx context.Context, x *examination) error {
 // describe writes the pages that describe the tasks of an examination, and makes what the results left readable for
 // volunteers.
 func (s *Sweeper) describe(ctx context.Context, x *examination) (index task.Digest, err error) {
-	read := publication{public: s.public, results: s.outputs}
+	read := s.publicationFor(x.spec)
 	var pages []task.Digest
 	for from := 0; from < len(x.exams); from += task.ExamsPerPage {
 		var page []task.Exam

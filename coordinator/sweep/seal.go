@@ -60,6 +60,7 @@ func (s *sealing) seal(ctx context.Context) (bool, error) {
 	var c state.Seal
 	var kept *sheaves.Sheaf
 	var found, forgotten bool
+	var spec *task.JobSpec
 	s.node.View(func(st *state.State) {
 		if c.Stage, c.Chunk, found = st.NextSealable(s.stage, s.chunk); !found {
 			c.Stage, c.Chunk, found = st.NextSealable(0, 0)
@@ -69,6 +70,7 @@ func (s *sealing) seal(ctx context.Context) (bool, error) {
 		}
 		if found {
 			forgotten = st.Forgotten(st.JobOf(c.Stage))
+			_, spec = st.Job(st.JobOf(c.Stage))
 			kept, c.Late = st.Collect(c.Stage, c.Chunk, &s.room)
 		}
 	})
@@ -79,7 +81,7 @@ func (s *sealing) seal(ctx context.Context) (bool, error) {
 	if kept != nil && forgotten { // nothing is stored, so that a full disk cannot keep the job's outputs in use
 		c.Sheaf = task.Sum(kept.Append(nil))
 	} else if kept != nil { // else its job was cancelled, and nothing is kept
-		if err := s.keep(ctx, &c, kept); err != nil {
+		if err := s.keep(ctx, &c, kept, s.publicationFor(spec).public); err != nil {
 			return true, fmt.Errorf("sheaf of chunk %d of level %d of job %s: %w", c.Chunk, kept.Level, kept.Job, err)
 		}
 	}
@@ -87,12 +89,12 @@ func (s *sealing) seal(ctx context.Context) (bool, error) {
 }
 
 // keep stores the sheaf and the pack of a chunk.
-func (s *sealing) keep(ctx context.Context, c *state.Seal, kept *sheaves.Sheaf) error {
+func (s *sealing) keep(ctx context.Context, c *state.Seal, kept *sheaves.Sheaf, sheafTo Blobs) error {
 	sheaf := storage.SmallOf(kept.Append(nil))
 	c.Sheaf = sheaf.Digest
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		err := s.public.Put(ctx, c.Sheaf, int64(len(sheaf.Bytes)), sheaf.Reader())
+		err := sheafTo.Put(ctx, c.Sheaf, int64(len(sheaf.Bytes)), sheaf.Reader())
 		if planted.Is(planted.SealBeforeMajority) {
 			return nil
 		}

@@ -102,7 +102,7 @@ func (s *Sweeper) openStages(ctx context.Context) (bool, error) {
 // buildIndex writes the pages that describe the tasks of a reduction's level, and makes the outputs that they read
 // readable for volunteers.
 func (s *Sweeper) buildIndex(ctx context.Context, d nextLevel) (task.Digest, error) {
-	read := publication{public: s.public, results: s.outputs}
+	read := s.publicationFor(d.spec)
 	var pages []task.Digest
 	for i := range d.spec.Count(d.level) {
 		page, err := s.buildPage(ctx, &d, i, &read)
@@ -160,8 +160,16 @@ func (s *Sweeper) publishList(ctx context.Context, in input, list task.OutputLis
 // of a majority.
 type publication struct {
 	public, results Blobs
+	private         bool // so public is results
 	small           []storage.Small
 	bytes           int
+}
+
+func (s *Sweeper) publicationFor(spec *task.JobSpec) publication {
+	if spec.Private != nil {
+		return publication{public: s.outputs, results: s.outputs, private: true}
+	}
+	return publication{public: s.public, results: s.outputs}
 }
 
 // publishedTogether is how many bytes of small blobs are written together, or somewhat more.
@@ -183,6 +191,9 @@ func (p *publication) add(ctx context.Context, b []byte) error {
 func (p *publication) outputs(ctx context.Context, list task.OutputList, read func(*task.OutputFile) ([]byte, error)) error {
 	for i := range list {
 		if list[i].Size > storage.MaxSmallSize {
+			if p.private { // it is in the right place
+				continue
+			}
 			if err := p.results.Publish(ctx, list[i].Digest); err != nil {
 				return err
 			}

@@ -80,6 +80,6 @@ func (s *Server) PutOutput(r *http.Request, host task.Key, id task.AttemptID, f 
 	if err != nil || !wanted {
 		return false, err
 	}
-	err = s.putWhole(r.Context(), s.Outputs.Store, by, f.Digest, f.Size, content)
+	err = s.putWhole(r.Context(), s.outputArea(id, f.Digest).Store, by, f.Digest, f.Size, content)
 	return err == nil, err
 }

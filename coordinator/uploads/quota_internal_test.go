@@ -49,7 +49,7 @@ func TestACopyCountsAgainstItsNetwork(t *testing.T) {
 	d.flood(300, here)
 	s := New(Config{Node: emptyNode{}, Network: func(*http.Request) netip.Prefix { return here }})
 	s.quota = d.quota
-	if err := s.PutFor(t.Context(), &http.Request{}, task.Key{2}, task.Digest{}, 1<<30, nil); !protocol.HasCode(err, protocol.CodeTooLarge) {
+	if err := s.PutFor(t.Context(), &http.Request{}, task.Key{2}, false, task.Digest{}, 1<<30, nil); !protocol.HasCode(err, protocol.CodeTooLarge) {
 		t.Errorf("a copy for a network that has used up its quota gives %v", err)
 	}
 }

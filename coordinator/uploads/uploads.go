@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/private"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -83,10 +84,38 @@ func New(cfg Config) *Server {
 
 // ServeBlob receives a public blob from a publisher.
 func (s *Server) ServeBlob(w http.ResponseWriter, r *http.Request) error {
+	return s.put(w, r, "blobs", s.Public, s.mayPublish())
+}
+
+// ServePrivate receives a file of a private job.
+func (s *Server) ServePrivate(w http.ResponseWriter, r *http.Request) error {
+	key, _ := task.ParseKey(r.Header.Get(protocol.HeaderKey)) // put rejects a malformed key or digest
+	digest, _ := task.ParseDigest(r.PathValue("digest"))
+	return s.put(w, r, "outputs", s.privateArea(key, digest), s.mayPublish())
+}
+
+func (s *Server) privateArea(account task.Key, digest task.Digest) Area {
+	to := private.WithReceipt{Store: s.Repairs}
+	s.Node.View(func(v *state.State) { to.Receipt = private.AccountReceipt(v, account, digest) })
+	return Area{Store: to, CheckRoom: s.Outputs.CheckRoom}
+}
+
+// outputArea returns where an attempt's upload goes. A bucket cannot tell who sent a blob, so receipts rule out direct uploads.
+func (s *Server) outputArea(id task.AttemptID, digest task.Digest) Area {
+	to := s.Outputs
+	s.Node.View(func(v *state.State) {
+		if receipt, needed := private.AttemptReceipt(v, id, digest); needed {
+			to.Store, to.Direct = private.WithReceipt{Store: to.Store, Receipt: receipt}, nil
+		}
+	})
+	return to
+}
+
+func (s *Server) mayPublish() mayUpload {
 	now := s.Node.Now()
-	return s.put(w, r, "blobs", s.Public, func(v *state.State, key task.Key) (most int64, err error) {
+	return func(v *state.State, key task.Key) (most int64, err error) {
 		switch banned := v.Registry.AccountBanned(key, now); {
-		case banned == nil && v.Registry.MayPublish(key):
+		case banned == nil && v.Registry.MayPublish(key) && v.Registry.Admits(key):
 			return task.MaxInputSize, nil
 		case !s.Node.Serving():
 			// The leader may know better than this node, which may have just come up.
@@ -95,19 +124,23 @@ func (s *Server) ServeBlob(w http.ResponseWriter, r *http.Request) error {
 			return 0, banned.Worded()
 		}
 		return 0, protocol.Refuse(protocol.CodeNotAllowed, "account %s may not publish in this cluster; ask the cluster's operator", key)
-	})
+	}
 }
 
-// PutFor stores a public blob on behalf of the publisher who sent a request, within the same limits as its uploads.
-func (s *Server) PutFor(ctx context.Context, from *http.Request, key task.Key, digest task.Digest, size int64, r io.Reader) error {
+// PutFor stores a blob on behalf of the publisher who sent a request, within the same limits as its uploads.
+func (s *Server) PutFor(ctx context.Context, from *http.Request, key task.Key, isPrivate bool, digest task.Digest, size int64, r io.Reader) error {
 	var by untrusted
 	s.Node.View(func(v *state.State) { by = s.untrustedOf(v, from, key) })
-	if s.Public.CheckRoom != nil {
-		if err := s.Public.CheckRoom(size); err != nil {
+	to := s.Public
+	if isPrivate {
+		to = s.privateArea(key, digest)
+	}
+	if to.CheckRoom != nil {
+		if err := to.CheckRoom(size); err != nil {
 			return err
 		}
 	}
-	return s.quota.spend(by, size, func() error { return s.Public.Store.Put(ctx, digest, size, r) })
+	return s.quota.spend(by, size, func() error { return to.Store.Put(ctx, digest, size, r) })
 }
 
 // ServeOutput receives an output of an attempt that may still be reported, or a checkpoint that the host was asked for.
@@ -120,7 +153,7 @@ func (s *Server) ServeOutput(w http.ResponseWriter, r *http.Request) error {
 	digest, _ := task.ParseDigest(r.PathValue("digest")) // put rejects a malformed digest
 	asked, mostOfState := s.Asked(protocol.State{Attempt: id, Digest: digest})
 	now := s.Node.Now()
-	return s.put(w, r, "outputs", s.Outputs, func(v *state.State, key task.Key) (most int64, err error) {
+	return s.put(w, r, "outputs", s.outputArea(id, digest), func(v *state.State, key task.Key) (most int64, err error) {
 		host, h, known := v.HostByKey(key)
 		a, ok := v.Attempt(id)
 		switch {

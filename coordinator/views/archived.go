@@ -34,6 +34,8 @@ func Record(v *state.State, id task.JobID) (r archive.Record, err error) {
 	if h.IsChain {
 		view, r.Spec = chainView(v, h.Chain, publisher, &Census{}), protocol.EncodeChain(v.Chains.Spec(h.Chain))
 		r.Row, err = json.Marshal(ChainRow(v, h.Chain))
+	} else if v.Work.Hidden(h.Job) { // its name and specification are erased
+		view = Job(v, h.Job, task.Key{}, &Census{})
 	} else {
 		j, _ := v.Job(h.Job)
 		view, r.Spec = Job(v, h.Job, publisher, &Census{}), j.Spec

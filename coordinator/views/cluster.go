@@ -23,7 +23,7 @@ func (s *Reader) ClusterView() protocol.ClusterView {
 		v.Setup = allKnow(st, 3)
 		v.Image2, v.Sites = v.Setup, v.Setup
 		v.Samples = allKnow(st, 4)
-		v.Logs = v.Samples
+		v.Logs, v.Private, v.MembersOnly = v.Samples, v.Samples, st.Cluster().MembersOnly
 		agreed := st.Cluster().Partners
 		v.Partners, v.PartnersVersion, v.Closing = len(agreed.Partners), agreed.Version, agreed.Closing
 	})

@@ -49,7 +49,7 @@ type searchedChunk struct {
 func (s *Reader) Disagreement(ctx context.Context, id string, reader task.Key) (d protocol.Disagreement, err error) {
 	var chunks []searchedChunk
 	owner := false
-	err = s.WithResults(id, func(v *state.State, n task.JobNumber) {
+	err = s.WithResults(id, reader, func(v *state.State, n task.JobNumber) {
 		j, _ := v.Job(n)
 		owner = owns(v, j, reader)
 		if owner {

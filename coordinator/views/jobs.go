@@ -45,18 +45,24 @@ func (s *Reader) Status(id string, reader task.Key) (protocol.JobView, error) {
 }
 
 // Spec returns the encoded specification of a job or a chain.
-func (s *Reader) Spec(id string) (spec []byte, err error) {
+func (s *Reader) Spec(id string, reader task.Key) (spec []byte, err error) {
+	var refused error
 	isChain := s.withChain(id, func(v *state.State, n state.ChainNumber) { spec = protocol.EncodeChain(v.Chains.Spec(n)) })
 	if !isChain {
 		err = s.WithJob(id, func(v *state.State, n task.JobNumber) {
 			j, _ := v.Job(n)
-			spec = slices.Clone(j.Spec)
+			if refused = checkReader(v, n, reader); refused == nil {
+				spec = slices.Clone(j.Spec)
+			}
 		})
 	}
 	if errors.Is(err, ErrArchived) {
-		_, spec, err = s.archived(id, task.Key{})
+		var job protocol.JobView
+		if job, spec, err = s.archived(id, task.Key{}); job.Withheld() {
+			refused = job.CheckKept()
+		}
 	}
-	return spec, err
+	return spec, cmp.Or(err, refused)
 }
 
 // WithJob calls fn inside a view for the job with the given ID, or returns a refusal if there is no such job.
@@ -82,13 +88,13 @@ func (s *Reader) WithJob(text string, fn func(*state.State, task.JobNumber)) err
 	return err
 }
 
-// WithResults is like WithJob, but also rejects a job whose results have been deleted.
-func (s *Reader) WithResults(id string, fn func(*state.State, task.JobNumber)) error {
-	var deleted error
+// WithResults is like WithJob, but also rejects a job whose results have been deleted, or which the reader may not see.
+func (s *Reader) WithResults(id string, reader task.Key, fn func(*state.State, task.JobNumber)) error {
+	var refused error
 	err := s.WithJob(id, func(v *state.State, n task.JobNumber) {
 		if v.Forgotten(n) {
-			deleted = jobRow(v, n, task.Key{}).CheckKept()
-		} else {
+			refused = jobRow(v, n, task.Key{}).CheckKept()
+		} else if refused = checkReader(v, n, reader); refused == nil {
 			fn(v, n)
 		}
 	})
@@ -96,7 +102,7 @@ func (s *Reader) WithResults(id string, fn func(*state.State, task.JobNumber)) e
 		job, _, err := s.archived(id, task.Key{})
 		return cmp.Or(err, job.CheckKept())
 	}
-	return cmp.Or(err, deleted)
+	return cmp.Or(err, refused)
 }
 
 var jobStates = map[state.JobState]string{state.JobRunning: "running", state.JobDone: "done", state.JobCancelled: "cancelled", state.JobStopped: "stopped"}
@@ -106,7 +112,7 @@ func Job(v *state.State, n task.JobNumber, reader task.Key, there *Census) proto
 	out := jobRow(v, n, reader)
 	j, _ := v.Job(n)
 	out.Reason = visibleReason(v, j.Reason, out.Publisher, reader)
-	if j.State == state.JobRunning {
+	if j.State == state.JobRunning && !out.Withheld() {
 		explainWait(v, n, &out, reader, there)
 		if reader == out.Publisher || j.Attempts == 0 { // only the publisher may know when a task was reassigned (T3)
 			out.WaitsSince = max(j.Submitted, j.Moved)
@@ -170,6 +176,9 @@ func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView 
 	}
 	if spec.Compare != nil {
 		out.Compare = spec.Compare.Program
+	}
+	if spec.Private != nil {
+		return withPrivacy(v, n, out, reader)
 	}
 	return out
 }

@@ -19,9 +19,9 @@ func (s *Reader) Jobs(ctx context.Context, reader task.Key, name string, first, 
 	return slices.DeleteFunc(s.rows(ctx, stubs, name, reader), func(j protocol.JobView) bool { return name != "" && j.Name != name })
 }
 
-// LatestJobs returns the public summaries of a project's newest jobs and chains, and the number left out. Project 0
+// LatestJobs returns the summaries of a project's newest jobs and chains, and the number left out. Project 0
 // means all projects.
-func (s *Reader) LatestJobs(ctx context.Context, most int, of task.ProjectID) (jobs []protocol.JobView, more int) {
+func (s *Reader) LatestJobs(ctx context.Context, reader task.Key, most int, of task.ProjectID) (jobs []protocol.JobView, more int) {
 	stubs := s.newest(most, task.JobID{}, func(j state.Stub) bool { return of == 0 || j.Project == of })
 	s.Node.View(func(v *state.State) {
 		for l, n := range v.Archive.Listed() {
@@ -30,7 +30,7 @@ func (s *Reader) LatestJobs(ctx context.Context, most int, of task.ProjectID) (j
 			}
 		}
 	})
-	return s.rows(ctx, stubs, "", task.Key{}), more - len(stubs)
+	return s.rows(ctx, stubs, "", reader), more - len(stubs)
 }
 
 // newest lists the latest jobs and chains that match. Examinations belong to other jobs, and rounds to their chains.

@@ -66,7 +66,7 @@ func (s *Reader) Accounts(from task.AccountID) protocol.AccountsPage {
 		_, boinc := v.Boinc.ByID(id)
 		page = append(page, protocol.AccountView{
 			Key: a.Key, Name: a.Name, Created: a.Created, Machines: contribution.Hosts, Credit: contribution.Credit,
-			Vouched: a.Known, BOINC: boinc, Banned: a.Ban.Holds(now),
+			Vouched: a.Known, BOINC: boinc, Banned: a.Ban.Holds(now), Approved: a.Approved,
 		})
 	})
 	return protocol.AccountsPage{Accounts: page, Next: uint32(next)}

@@ -49,7 +49,7 @@ type Level struct {
 // Level finds a level of a job. It sets Provisional if the reader may be the job's referee.
 func (s *Reader) Level(id string, number uint64, reader task.Key) (l Level, err error) {
 	var missing error
-	err = s.WithResults(id, func(v *state.State, n task.JobNumber) {
+	err = s.WithResults(id, reader, func(v *state.State, n task.JobNumber) {
 		j, spec := v.Job(n)
 		if number >= uint64(len(j.Stages)) {
 			missing = protocol.Refuse(protocol.CodeNotFound, "level %d of job %s has not begun", number, j.ID)
@@ -224,7 +224,7 @@ func (s *Reader) Sheaves(_ context.Context, l Level) (protocol.SheafPage, error)
 	}
 	end := first + uint64(l.Limit)
 	s.Node.View(func(v *state.State) {
-		page.Done = !v.SealedParts(l.Stage, first, end, func(p state.Part) { page.Sheaves = append(page.Sheaves, Sheaf(p)) })
+		page.Done = !v.SealedParts(l.Stage, first, end, func(p state.Part) { page.Sheaves, page.Private = append(page.Sheaves, Sheaf(p)), p.Private })
 	})
 	page.Next = end * state.ChunkTasks
 	return page, nil
@@ -236,10 +236,10 @@ func Sheaf(p state.Part) protocol.SheafView {
 }
 
 // Errata returns a page of a job's released results that turned out to be wrong, level by level.
-func (s *Reader) Errata(ctx context.Context, id string, from uint64, limit int) (protocol.ErratumPage, error) {
+func (s *Reader) Errata(ctx context.Context, id string, reader task.Key, from uint64, limit int) (protocol.ErratumPage, error) {
 	page := protocol.ErratumPage{Errata: []protocol.ErratumView{}}
 	var found []erratum
-	err := s.WithResults(id, func(v *state.State, n task.JobNumber) { found, page.Done = corrections(v, n, from, limit) })
+	err := s.WithResults(id, reader, func(v *state.State, n task.JobNumber) { found, page.Done = corrections(v, n, from, limit) })
 	page.Next = from + uint64(len(found))
 	for _, e := range found {
 		was, err := s.Archive.Task(ctx, e.stage, e.view.Index)

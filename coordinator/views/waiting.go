@@ -72,6 +72,10 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	if st.Unsearched == st.Count {
 		return "Earlier jobs are being searched for reusable results.", ""
 	}
+	if spec.Private.Restricted() && v.StageOpen(id) == 0 && (st.Begun() < st.Count || owner && v.WaitingCount(id) > 0) {
+		return "Only the volunteers that the job names may compute it, and none of them is doing so.",
+			fmt.Sprintf("At least %d of those accounts must run a current client that allows the project %s.", spec.CheckOf(st.Level).Quorum(), project)
+	}
 	why, helps = lacks(spec, st.Level, j.Sampled(), there.forJob(spec), join)
 	if why != "" && len(there.accounts) > 0 { // a longer allocation would not help
 		return why, helps

@@ -131,13 +131,19 @@ func (r *Remote) ask(ctx context.Context, at protocol.Address, method, path stri
 		return nil, &ownError{fmt.Errorf("path %q: %w", clip(path), err)}
 	}
 	maps.Copy(req.Header, header)
+	plain, _, _ := strings.Cut(path, "?")
 	if key != nil {
-		plain, _, _ := strings.Cut(path, "?")
 		if err := r.sign(ctx, req.Header, plain, key); err != nil {
 			return nil, err
 		}
 	}
-	resp, err := r.roundTrip(at, req)
+	send := func(req *http.Request) (*http.Response, error) { return r.roundTrip(at, req) }
+	var resp *http.Response
+	if key == nil && method == http.MethodGet {
+		resp, err = r.read(req, plain, send)
+	} else {
+		resp, err = send(req)
+	}
 	if err == nil && want != 0 && resp.StatusCode != want {
 		defer drain(resp.Body)
 		return nil, refusal(at.Base, resp)

@@ -38,7 +38,7 @@ func (p *part) add(q *request) {
 	}
 }
 
-// request asks one source for what a part still lacks. It carries no key and no signature.
+// request asks one source for what a part still lacks. Only a coordinator may get a signature; see SetReader.
 type request struct {
 	remote         *Remote
 	source         *source
@@ -125,12 +125,19 @@ func (q *request) get(ctx context.Context, address string, header http.Header) (
 		return nil, &ownError{err}
 	}
 	req.Header = header
+	if q.source.kind == coordinator {
+		return q.remote.read(req, strings.TrimPrefix(address, q.source.at.Base), q.send)
+	}
+	return q.send(req)
+}
+
+func (q *request) send(req *http.Request) (*http.Response, error) {
 	if q.failover {
 		return q.remote.roundTrip(q.source.at, req)
 	}
 	resp, err := q.remote.lines.client(q.source.at).Do(req)
 	if err != nil {
-		return nil, q.broken(cmp.Or(context.Cause(ctx), err)) // the cause says more than "context canceled"
+		return nil, q.broken(cmp.Or(context.Cause(req.Context()), err)) // the cause says more than "context canceled"
 	}
 	return resp, nil
 }

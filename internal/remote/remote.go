@@ -63,7 +63,10 @@ type Remote struct {
 
 	sawCluster atomic.Bool // a ClusterView has arrived since Open
 	contact    atomic.Pointer[Contact]
-	noSpace    sync.Map // the error of each *placement that waits for space, while other requests may succeed
+	reader     atomic.Pointer[ed25519.PrivateKey] // see SetReader
+	signs      atomic.Bool
+	invitation atomic.Value // the code in Config.URLs, until it has been used
+	noSpace    sync.Map     // the error of each *placement that waits for space, while other requests may succeed
 
 	mu        sync.Mutex
 	cluster   task.ClusterID
@@ -91,6 +94,9 @@ func Open(cfg Config) (*Remote, error) {
 			return nil, fmt.Errorf("%s is %w that can be trusted: anyone on the network path could read or modify the traffic; use the https:// address that the coordinator prints, or add --plain-http if you accept that risk", a.Base, protocol.ErrBadAddress)
 		}
 		r.given = append(r.given, a)
+		if code := protocol.InvitationIn(text); code != "" {
+			r.invitation.Store(code)
+		}
 	}
 	switch {
 	case len(r.given) == 0:

@@ -7,10 +7,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/ed25519"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -49,6 +51,7 @@ type sayFunc = func(format string, args ...any)
 
 // New returns the account that a key belongs to.
 func New(r *remote.Remote, key ed25519.PrivateKey) *Account {
+	r.SetReader(key)
 	return &Account{Remote: r, Key: key, Config: Config{Logger: slog.New(slog.DiscardHandler)}, session: r.NewSession(key), idle: make(chan *remote.Session, maxIdle)}
 }
 
@@ -109,12 +112,16 @@ const largeCheckTime = 10 * time.Minute
 
 // Publish signs and publishes an uploaded program.
 func (a *Account) Publish(ctx context.Context, project, app string, program task.Digest, meter uint16) (*protocol.Done, error) {
+	return a.publish(ctx, project, app, program, meter, false)
+}
+
+func (a *Account) publish(ctx context.Context, project, app string, program task.Digest, meter uint16, private bool) (*protocol.Done, error) {
 	var limit time.Duration
 	if wasm.Large(meter) {
 		limit = largeCheckTime
 	}
 	return a.session.CallSlow(ctx, protocol.PurposePublish, protocol.Publish{
-		Project: project, App: app, Program: program, Meter: meter,
+		Project: project, App: app, Program: program, Meter: meter, Private: private,
 		Signature: protocol.SignVersion(a.Key, project, app, program, meter),
 	}, limit)
 }
@@ -123,20 +130,24 @@ func (a *Account) Publish(ctx context.Context, project, app string, program task
 // 0. It tells say what takes long or may surprise. It may be repeated: what is there is left as it is. A plan
 // without a project gets the one that is named after the account.
 func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.Millis, say sayFunc) (task.JobID, error) {
-	return againIfMissing(func() (task.JobID, error) { return a.submitJob(ctx, plan, within, say) })
+	return againIfMissing(ctx, func(ctx context.Context) (task.JobID, error) { return a.submitJob(ctx, plan, within, say) })
 }
 
-// againIfMissing repeats a submission once if its uploads were deleted as unused before the job could refer to them.
-func againIfMissing(submit func() (task.JobID, error)) (task.JobID, error) {
-	id, err := submit()
+// uploadAgain marks the context of a submission that skips no upload.
+type uploadAgain struct{}
+
+// againIfMissing repeats a submission once if the cluster lacks one of its files. That may have been deleted as unused
+// meanwhile, or the cluster may have it only for private jobs, or only for public ones.
+func againIfMissing[T any](ctx context.Context, submit func(context.Context) (T, error)) (T, error) {
+	result, err := submit(ctx)
 	if protocol.HasCode(err, protocol.CodeMissingBlob) {
-		return submit()
+		return submit(context.WithValue(ctx, uploadAgain{}, true))
 	}
-	return id, err
+	return result, err
 }
 
 func (a *Account) submitJob(ctx context.Context, plan *publisher.Plan, within task.Millis, say sayFunc) (task.JobID, error) {
-	if err := a.Provide(ctx, plan, say); err != nil {
+	if err := a.provideJob(ctx, plan, say); err != nil {
 		return task.JobID{}, err
 	}
 	return a.request(ctx, a.session, plan, within)
@@ -145,17 +156,31 @@ func (a *Account) submitJob(ctx context.Context, plan *publisher.Plan, within ta
 // SubmitOnce uploads a plan's blobs and submits it, after Provide has been called with the same programs. If a job of
 // this name was submitted in the same way within state.SessionKept, the error has protocol.CodeReusedNumber.
 func (a *Account) SubmitOnce(ctx context.Context, plan *publisher.Plan, say sayFunc) (task.JobID, error) {
-	if err := a.uploadAll(ctx, plan.Blobs, say); err != nil {
-		return task.JobID{}, err
-	}
-	return a.request(ctx, a.Remote.NamedSession(a.Key, plan.Spec.Name), plan, 0)
+	return againIfMissing(ctx, func(ctx context.Context) (task.JobID, error) {
+		if err := a.uploadAll(ctx, plan.Blobs, plan.Spec.Private != nil, say); err != nil {
+			return task.JobID{}, err
+		}
+		return a.request(ctx, a.Remote.NamedSession(a.Key, plan.Spec.Name), plan, 0)
+	})
 }
 
 // Provide does all that Submit does before it submits the job.
 func (a *Account) Provide(ctx context.Context, plan *publisher.Plan, say sayFunc) error {
+	_, err := againIfMissing(ctx, func(ctx context.Context) (any, error) { return nil, a.provideJob(ctx, plan, say) })
+	return err
+}
+
+func (a *Account) provideJob(ctx context.Context, plan *publisher.Plan, say sayFunc) error {
 	plan.Project = cmp.Or(plan.Project, a.Name())
 	if err := plan.Consent(nil); err != nil {
 		return err
+	}
+	if plan.Spec.Private != nil {
+		if v, err := a.View(ctx); err != nil || !v.Private {
+			return cmp.Or(err, errors.New("this cluster is too old for private jobs, so nothing was uploaded; ask its operator to upgrade all coordinators"))
+		}
+		a.Remote.SignReads()
+		plan.HideApps()
 	}
 	if plan.Spec.Stdin != "" || plan.Spec.Image != nil || plan.Keep != 0 {
 		if err := a.requireMeter(ctx, wasm.FolderMeter, "the stdin, image and keep settings yet"); err != nil {
@@ -166,6 +191,10 @@ func (a *Account) Provide(ctx context.Context, plan *publisher.Plan, say sayFunc
 }
 
 func (a *Account) request(ctx context.Context, session *remote.Session, plan *publisher.Plan, within task.Millis) (task.JobID, error) {
+	if p := plan.Spec.Private; p != nil && p.Salt.IsZero() {
+		plan.Spec.Private = new(*p)
+		_, _ = rand.Read(plan.Spec.Private.Salt[:]) // it never fails
+	}
 	request := protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within, Keep: plan.Keep, Refereeing: a.refereeing(plan.Strict)}
 	return a.submit(ctx, session, protocol.PurposeSubmit, request, request.Spec, plan.Strict, plan.Blobs)
 }
@@ -182,10 +211,13 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, wi
 	if job := plan.Job(); job != nil {
 		return a.Submit(ctx, job, within, say)
 	}
-	return againIfMissing(func() (task.JobID, error) { return a.submitSteps(ctx, plan, say) })
+	return againIfMissing(ctx, func(ctx context.Context) (task.JobID, error) { return a.submitSteps(ctx, plan, say) })
 }
 
 func (a *Account) submitSteps(ctx context.Context, plan *publisher.ChainPlan, say sayFunc) (task.JobID, error) {
+	if slices.ContainsFunc(JobsOf(&plan.Chain), func(j *task.JobSpec) bool { return j.Private != nil }) {
+		return task.JobID{}, publisher.CodeUsage.Errorf("a chain cannot be private, so nothing was uploaded; submit its steps one by one, or use a cluster for members only")
+	}
 	if err := a.provide(ctx, plan.Project, &plan.Blobs, plan.Versions, plan.NeedsSetup(), say, JobsOf(&plan.Chain)...); err != nil {
 		return task.JobID{}, err
 	}
@@ -220,7 +252,8 @@ func (a *Account) provide(ctx context.Context, project string, blobs *[]publishe
 		}
 		return err
 	}
-	if err := a.uploadAll(ctx, *blobs, say); err != nil {
+	private := jobs[0].Private != nil
+	if err := a.uploadAll(ctx, *blobs, private, say); err != nil {
 		return err
 	}
 	for _, v := range versions {
@@ -228,7 +261,7 @@ func (a *Account) provide(ctx context.Context, project string, blobs *[]publishe
 		if err != nil {
 			return err
 		}
-		_, err = a.Publish(ctx, project, v.App, v.Program, meter)
+		_, err = a.publish(ctx, project, v.App, v.Program, meter, private)
 		if protocol.HasCode(err, protocol.CodeConflict) { // a job names the program itself, so it does with the other name
 			say("The program for app %s is already published in project %s under a different name, and keeps that name.", v.App, project)
 		} else if err != nil {
@@ -258,12 +291,16 @@ func (a *Account) submit(ctx context.Context, session *remote.Session, purpose p
 	return done.Job, nil
 }
 
-func (a *Account) uploadAll(ctx context.Context, blobs []publisher.Blob, say sayFunc) error {
+func (a *Account) uploadAll(ctx context.Context, blobs []publisher.Blob, private bool, say sayFunc) error {
+	path := protocol.PathBlobs
+	if private {
+		path = protocol.PathPrivateBlobs
+	}
 	for _, b := range blobs {
 		if b.Result {
 			continue
 		}
-		if err := a.upload(ctx, b, say); err != nil {
+		if err := a.upload(ctx, path, b, say); err != nil {
 			return fmt.Errorf("uploading %s: %w", b.What, err)
 		}
 	}
@@ -273,11 +310,11 @@ func (a *Account) uploadAll(ctx context.Context, blobs []publisher.Blob, say say
 // large is from how many bytes on an upload takes long enough to ask first whether it is needed.
 const large = 1 << 20
 
-// upload stores a blob, unless a public one is there: that much anyone may know.
-func (a *Account) upload(ctx context.Context, b publisher.Blob, say sayFunc) error {
+// upload stores a blob, unless the account can read it already.
+func (a *Account) upload(ctx context.Context, path string, b publisher.Blob, say sayFunc) error {
 	if b.Size > large {
 		err := a.Remote.Download(ctx, b.Digest, 0, 1, io.Discard)
-		if err == nil {
+		if err == nil && ctx.Value(uploadAgain{}) == nil {
 			return nil
 		}
 		if !protocol.HasCode(err, protocol.CodeNotFound) && errors.Is(ctx.Err(), context.Canceled) {
@@ -285,5 +322,5 @@ func (a *Account) upload(ctx context.Context, b publisher.Blob, say sayFunc) err
 		}
 		say("Uploading %s (%s)", b.What, quantity.BytesText(b.Size))
 	}
-	return a.Remote.Upload(ctx, a.Key, protocol.PathBlobs, b.Digest, b.Size, func() (io.ReadCloser, error) { return b.Open(ctx) })
+	return a.Remote.Upload(ctx, a.Key, path, b.Digest, b.Size, func() (io.ReadCloser, error) { return b.Open(ctx) })
 }

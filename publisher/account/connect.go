@@ -80,6 +80,20 @@ func Connect(ctx context.Context, c Config) (*Account, error) {
 	key, _ := identity.Load(c.KeyFile, identity.Account)
 	a := New(r, key)
 	a.Config = c
+	if r.Invited() {
+		if _, err = a.EnsureKey(); err == nil {
+			err = r.Join(ctx, a.Key, a.Name())
+		}
+		if err != nil {
+			r.Close()
+			return nil, err
+		}
+		for i, server := range c.Servers { // for the commands that messages suggest
+			address, _ := protocol.ParseAddress(server) // it has been parsed before
+			a.Config.Servers[i] = address.String()
+		}
+		c.Logger.Info(fmt.Sprintf("your account %s is a member of this cluster; from now on, use --server %s", a.Name(), a.Servers()))
+	}
 	a.refreshListed(ctx, clusters.byID(r.ClusterID()))
 	return a, nil
 }
@@ -88,6 +102,7 @@ func Connect(ctx context.Context, c Config) (*Account, error) {
 func (a *Account) EnsureKey() (created bool, err error) {
 	a.Key, created, err = identity.LoadOrCreate(a.Config.KeyFile, identity.Account, crand.Reader)
 	a.session = a.Remote.NewSession(a.Key)
+	a.Remote.SetReader(a.Key)
 	return created, err
 }
 

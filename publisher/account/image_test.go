@@ -53,6 +53,9 @@ func TestImagesOnAnOldCluster(t *testing.T) {
 	if _, err := a.Submit(t.Context(), plan(", image_version: 2"), 0, t.Logf); err == nil || !strings.Contains(err.Error(), "does not support image version 2") {
 		t.Errorf("got %v, want a refusal", err)
 	}
+	if _, err := a.Submit(t.Context(), plan(", private: yes"), 0, t.Logf); err == nil || !strings.Contains(err.Error(), "too old for private jobs") {
+		t.Errorf("got %v, want a refusal before any upload", err)
+	}
 	got, want, warned := plan(", columns: [a]"), plan(", image_version: 1"), false
 	err = a.fit(t.Context(), &got.Blobs, got.Versions, false, func(string, ...any) { warned = true }, []*task.JobSpec{&got.Spec})
 	if err != nil || !warned || !reflect.DeepEqual(got.Spec, want.Spec) {

@@ -45,6 +45,9 @@ func (a *Account) Reach(ctx context.Context, project string, jobs ...*task.JobSp
 	var hardest *Reach
 	answers := map[string]protocol.ReachView{}
 	for _, job := range jobs {
+		if job.Private.Restricted() { // the cluster counts all machines
+			return nil
+		}
 		for level := uint8(0); level == 0 || level == 1 && job.Reduce != nil; level++ {
 			needs := protocol.NeedsOf(job, level)
 			path := needs.Path(project)

@@ -79,6 +79,8 @@ type Policy struct {
 	Prices Prices `json:"prices" msgpack:"p"`
 	// Keep is how many days after its end a job is forgotten at the latest; 0: results are kept for good.
 	Keep uint16 `json:"keep_days,omitempty" msgpack:"k,omitempty" since:"2"`
+	// Private is how many days after its submission a private job becomes public at the latest; 0 means never.
+	Private uint16 `json:"private_days,omitempty" msgpack:"P,omitempty" since:"4"`
 	// BoincOff keeps BOINC's clients out, also where coordinators run with --boinc.
 	BoincOff bool `json:"boinc_off,omitempty" msgpack:"o,omitempty" since:"2"`
 	// BoincTerms is what the operator adds to the terms of use that BOINC's volunteers accept.

@@ -136,6 +136,10 @@ func (a *Audit) Read(text []byte) {
 		a.moderated(w.By, "changed a ban")
 	case *protocol.AnnouncedCancel:
 		a.moderated(w.By, "cancelled a job as an operator")
+	case *protocol.AnnouncedCommitment:
+		a.agreedOn(w.Job, task.JobID{})
+	case *protocol.AnnouncedPublication:
+		a.agreedOn(w.Job, task.JobID{})
 	case *protocol.AnnouncedNotice:
 		a.notice(w)
 	case *protocol.AnnouncedForget:

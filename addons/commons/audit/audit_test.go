@@ -40,7 +40,7 @@ func TestEvidenceIsHeldAgainstTheLog(t *testing.T) {
 		}
 		a.End("")
 		c.change(s)
-		if released := e.Hold(s); released != 1 {
+		if released := e.Hold(s, nil); released != 1 {
 			t.Errorf("%s: entry %d released it, want 1", name, released)
 		}
 		if len(found) != min(1, len(c.fault)) || c.fault != "" && !strings.HasPrefix(found[0], c.fault) {

@@ -275,25 +275,26 @@ func (e *Evidence) Chunks(fn func(job task.JobID, level uint8, first uint64) err
 	return nil
 }
 
-// Hold compares the sheaf of a whole chunk with the log, and returns the entry that released it.
-func (e *Evidence) Hold(s *sheaves.Sheaf) (released uint64) {
+// Hold compares the sheaf of a whole chunk with the log, and returns the entry that released it. privacy is nil for a
+// public job.
+func (e *Evidence) Hold(s *sheaves.Sheaf, privacy *task.Privacy) (released uint64) {
 	withinSites := uint64(0)
 	for _, n := range e.said[chunkName{levelName{s.Job, s.Level}, s.First / chunkTasks}] {
 		switch w := n.what.(type) {
 		case *protocol.AnnouncedRelease:
 			released = n.entry
-			if w.Late == 0 && (w.Root != s.Root() || w.Tasks != uint64(len(s.Tasks))) {
-				e.report(n.entry, "the sheaf for these tasks has %d results with root %s, but the entry says %d results with root %s", len(s.Tasks), s.Root(), w.Tasks, w.Root)
+			if root := privacy.Conceal(s.Root()); w.Late == 0 && (w.Root != root || w.Tasks != uint64(len(s.Tasks))) {
+				e.report(n.entry, "the sheaf for these tasks has %d results with root %s, but the entry says %d results with root %s", len(s.Tasks), root, w.Tasks, w.Root)
 			}
 		case *protocol.AnnouncedSiteResults:
 			withinSites += w.Results
 			e.holdSiteResults(n.entry, s, withinSites)
 		case *protocol.AnnouncedVerdict:
-			if !shows(s, w) {
+			if !shows(s, w, privacy) {
 				e.report(n.entry, "the host returned no result for task %d that matches the evidence", w.Task)
 			}
 		case *protocol.AnnouncedErratum:
-			if t := s.Task(w.Task); t == nil || t.Fail != 0 || t.Result.Exit != w.Was.Exit || t.Result.Output != w.Was.Output {
+			if t := s.Task(w.Task); t == nil || t.Fail != 0 || t.Result.Exit != w.Was.Exit || privacy.Conceal(t.Result.Output) != w.Was.Output {
 				e.report(n.entry, "the recorded result of task %d differs from the result that was declared wrong", w.Task)
 			}
 		}
@@ -302,12 +303,12 @@ func (e *Evidence) Hold(s *sheaves.Sheaf) (released uint64) {
 }
 
 // shows reports whether a host returned what a verdict says that it did.
-func shows(s *sheaves.Sheaf, v *protocol.AnnouncedVerdict) bool {
+func shows(s *sheaves.Sheaf, v *protocol.AnnouncedVerdict, privacy *task.Privacy) bool {
 	t := s.Task(v.Task)
 	return t != nil && slices.ContainsFunc(t.Attempts, func(a sheaves.Attempt) bool {
 		returned := task.Leaf(v.Task, a.Result.Exit, a.Result.Output)
 		return s.Hosts[a.Host] == v.Host && a.End.HasResult() && !a.End.Right() &&
-			task.Sum(append(returned, s.Leaf(int(v.Task-s.First))...)) == v.Evidence
+			privacy.Conceal(task.Sum(append(returned, s.Leaf(int(v.Task-s.First))...))) == v.Evidence
 	})
 }
 

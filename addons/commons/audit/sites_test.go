@@ -48,7 +48,7 @@ func TestSitesAreAudited(t *testing.T) {
 		claims := a.Gather()
 		for word := range strings.FieldsSeq("founded " + story) {
 			if s := evidence[word]; s != nil {
-				claims.Hold(s)
+				claims.Hold(s, nil)
 			} else {
 				a.Read(protocol.EncodeAnnouncement(1, entries[word]))
 			}

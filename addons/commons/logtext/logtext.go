@@ -65,6 +65,10 @@ func Entry(e protocol.LogEntry) string {
 			return fmt.Sprintf("the ban on %s was lifted by operator %s", identity.Name(w.Key), identity.Name(w.By))
 		}
 		return fmt.Sprintf("%s is banned until %s by the operator %s", identity.Name(w.Key), terminal.DateText(w.Until), identity.Name(w.By))
+	case *protocol.AnnouncedCommitment:
+		return fmt.Sprintf("the results of the private job %s are fixed by the commitment %s", w.Job, w.Commitment.Short())
+	case *protocol.AnnouncedPublication:
+		return fmt.Sprintf("the private job %s was published by its owner", w.Job)
 	case *protocol.AnnouncedCancel:
 		return fmt.Sprintf("job %s was cancelled by operator %s", w.Job, identity.Name(w.By))
 	case *protocol.AnnouncedNotice:

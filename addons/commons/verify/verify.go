@@ -76,6 +76,7 @@ type Evidence struct {
 	Chunks    uint64 `json:"chunks"`               // chunks of tasks whose sheaves were compared
 	Missing   uint64 `json:"missing,omitempty"`    // chunks whose sheaves are not stored yet
 	Forgotten uint64 `json:"forgotten,omitempty"`  // chunks of jobs that were deleted, according to the log
+	Private   uint64 `json:"private,omitempty"`    // chunks of jobs that the reader may not see
 	Lots      uint64 `json:"lots_drawn,omitempty"` // random draws that were repeated
 	Waiting   uint64 `json:"lots_waiting,omitempty"`
 	Checked   uint64 `json:"checked,omitempty"` // results that a spot check confirmed
@@ -94,12 +95,24 @@ func (v *Report) CompareEvidence(ctx context.Context, from publisher.Source) err
 		}
 	}
 	v.Evidence = &Evidence{}
+	privacy := map[task.JobID]*task.Privacy{}
 	err := v.claims.Chunks(func(job task.JobID, level uint8, first uint64) error {
 		if v.claims.Forgotten(job) {
 			v.Evidence.Forgotten++
 			return nil
 		}
-		sheaf, err := wholeSheaf(ctx, from, job, level, first)
+		page, err := from.Sheaves(ctx, job, level, first, 1)
+		if protocol.HasCode(err, protocol.CodeNotAllowed) {
+			v.Evidence.Private++
+			return nil
+		}
+		if page.Private && privacy[job] == nil {
+			privacy[job], err = privacyOf(ctx, from, job)
+		}
+		var sheaf *sheaves.Sheaf
+		if err == nil || protocol.HasCode(err, protocol.CodeNotFound) && !page.Private {
+			sheaf, err = wholeSheaf(ctx, from, page, job, level, first)
+		}
 		if err != nil {
 			return fmt.Errorf("evidence for level %d of job %s, starting at task %d: %w", level, job, first, err)
 		}
@@ -108,7 +121,7 @@ func (v *Report) CompareEvidence(ctx context.Context, from publisher.Source) err
 			return nil
 		}
 		v.Evidence.Chunks++
-		entry := v.claims.Hold(sheaf)
+		entry := v.claims.Hold(sheaf, privacy[job])
 		for i := range sheaf.Tasks {
 			if sheaf.Bound == 0 {
 				break
@@ -123,16 +136,21 @@ func (v *Report) CompareEvidence(ctx context.Context, from publisher.Source) err
 	return err
 }
 
-// wholeSheaf downloads a chunk's sheaf and merges it with the sheaves of late tasks. It returns nil if any task is
-// missing.
-func wholeSheaf(ctx context.Context, from publisher.Source, job task.JobID, level uint8, first uint64) (*sheaves.Sheaf, error) {
-	page, err := from.Sheaves(ctx, job, level, first, 1)
-	if protocol.HasCode(err, protocol.CodeNotFound) {
-		return nil, nil
-	}
+func privacyOf(ctx context.Context, from publisher.Source, job task.JobID) (*task.Privacy, error) {
+	b, err := from.Spec(ctx, job)
 	if err != nil {
 		return nil, err
 	}
+	spec, err := protocol.DecodeSpec(b)
+	if err != nil {
+		return nil, err
+	}
+	return spec.Private, nil
+}
+
+// wholeSheaf downloads a chunk's sheaf and merges it with the sheaves of late tasks. It returns nil if any task is
+// missing.
+func wholeSheaf(ctx context.Context, from publisher.Source, page protocol.SheafPage, job task.JobID, level uint8, first uint64) (*sheaves.Sheaf, error) {
 	var whole *sheaves.Sheaf
 	for _, view := range page.Sheaves {
 		if view.First != first {

@@ -25,6 +25,7 @@ type Top struct {
 	Cluster protocol.ClusterView
 	Profile protocol.Profile
 	URL     string // where clients reach the node that answers
+	Visitor string // the name of the account that has signed in, or ""
 	Stale   bool   // that node lacks more than the last moments
 
 	Problems []protocol.Problem // those that the reader may see, the most urgent first
@@ -137,6 +138,22 @@ type Job struct {
 	Results Results
 	Sheaves []protocol.SheafView // of level 0, the latest first
 	More    int                  // sheaves that are not shown
+
+	Own      bool // the visitor is its publisher; only then are the next fields set
+	Unsolved int  // rows of its sweep that a retry would compute
+	Failures []Failure
+}
+
+// Failure says how a task failed. Log is the end of what it printed.
+type Failure struct {
+	Index        uint64
+	Problem, Log string
+}
+
+// Join is the page of a cluster for members, or of an invitation.
+type Join struct {
+	Top
+	Link string // "" without an invitation
 }
 
 // People is the page of those who give their computers' time.

@@ -19,20 +19,23 @@ type app = terminal.Terminal
 
 // Command is sheaf job.
 type Command struct {
-	Run    runCommand           `cmd:"" help:"Run a whole job on this machine, without a cluster."`
-	Submit submitCommand        `cmd:"" help:"Submit a job."`
-	Quote  commons.QuoteCommand `cmd:"" help:"Estimate what a job will cost, and how long it will take."`
-	Bill   commons.BillCommand  `cmd:"" help:"Show what a job has cost, and check it against the public log."`
-	List   listCommand          `cmd:"" help:"List the cluster's jobs, newest first."`
-	Show   showCommand          `cmd:"" help:"Show the state of a job."`
-	Watch  watchCommand         `cmd:"" help:"Follow a job until it ends."`
-	Table  tables.TableCommand  `cmd:"" help:"Show a job's parameters and results as a table, a CSV file or a plot."`
-	Fetch  fetchCommand         `cmd:"" help:"Download a job's results into a directory."`
-	Extend extendCommand        `cmd:"" help:"Add points to a sweep."`
-	Retry  retryCommand         `cmd:"" help:"Run the failed or cancelled tasks again, optionally with different limits or a new build."`
-	Cancel cancelCommand        `cmd:"" help:"Cancel one of your jobs."`
-	Forget forgetCommand        `cmd:"" help:"Delete the results and inputs of one of your jobs from the cluster."`
-	Stream tables.StreamCommand `cmd:"" hidden:"" help:"Run the jobs of a stream, for the Python package."`
+	Run     runCommand           `cmd:"" help:"Run a whole job on this machine, without a cluster."`
+	Submit  submitCommand        `cmd:"" help:"Submit a job."`
+	Quote   commons.QuoteCommand `cmd:"" help:"Estimate what a job will cost, and how long it will take."`
+	Bill    commons.BillCommand  `cmd:"" help:"Show what a job has cost, and check it against the public log."`
+	List    listCommand          `cmd:"" help:"List the cluster's jobs, newest first."`
+	Show    showCommand          `cmd:"" help:"Show the state of a job."`
+	Watch   watchCommand         `cmd:"" help:"Follow a job until it ends."`
+	Table   tables.TableCommand  `cmd:"" help:"Show a job's parameters and results as a table, a CSV file or a plot."`
+	Fetch   fetchCommand         `cmd:"" help:"Download a job's results into a directory."`
+	Extend  extendCommand        `cmd:"" help:"Add points to a sweep."`
+	Retry   retryCommand         `cmd:"" help:"Run the failed or cancelled tasks again, optionally with different limits or a new build."`
+	Open    openCommand          `cmd:"" help:"Print a link that signs you in to the cluster's site."`
+	Share   shareCommand         `cmd:"" help:"Let other accounts read one of your private jobs."`
+	Publish publishCommand       `cmd:"" help:"Make one of your private jobs public, for good."`
+	Cancel  cancelCommand        `cmd:"" help:"Cancel one of your jobs."`
+	Forget  forgetCommand        `cmd:"" help:"Delete the results and inputs of one of your jobs from the cluster."`
+	Stream  tables.StreamCommand `cmd:"" hidden:"" help:"Run the jobs of a stream, for the Python package."`
 }
 
 // maxListed is how many jobs or steps a remark names.

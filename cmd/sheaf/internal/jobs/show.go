@@ -54,6 +54,11 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 	if err != nil {
 		return err
 	}
+	if j.Withheld() {
+		a.Print(j)
+		showPrivacy(a, s, j)
+		return nil
+	}
 	defer warnOfDamage(a, s, j)
 	report := showReport{JobView: j}
 	report.Disagreements, err = s.Disagreements(a.Context, j)
@@ -88,6 +93,7 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 		return nil
 	}
 	showJob(a, j, spec)
+	showPrivacy(a, s, j)
 	if report.Environment != nil {
 		a.Say("Environment: %s. sheaf job fetch saves the full list as %s.", environments.Summary(report.Environment), lock.FileName)
 	}
@@ -179,7 +185,7 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 		} else if j.Bound > 0 {
 			accepted, when = "a result came back and passed any spot check (acceptance is revoked if the machine is caught returning a wrong result)", ", once the estimated error rate is within the bound"
 		}
-		a.Say("Started: handed out at least once. Accepted: %s; only the publisher can fetch the result. Final: released for anyone to fetch, in groups of up to 4,096 tasks%s.", accepted, when)
+		a.Say("Started: handed out at least once. Accepted: %s; only the publisher can fetch the result. Final: released for anyone to fetch, unless the job is private, in groups of up to 4,096 tasks%s.", accepted, when)
 	}
 }
 

@@ -128,6 +128,9 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 	if detailed {
 		reach = c.showReach(a, s, plan)
 	}
+	if job := plan.Job(); job != nil && job.Spec.Private != nil {
+		warnOfPrivacy(a, s, job.Spec.Private)
+	}
 	if id, err = s.SubmitChain(a.Context, plan, task.Millis(c.Within.Milliseconds()), a.Say); err != nil {
 		return nil, id, err
 	}

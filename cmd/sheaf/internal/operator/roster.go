@@ -25,7 +25,7 @@ func (c *accountsCommand) Run(a *app) error {
 	var rows [][]string
 	err = admin.EachPage(a.Context, s, protocol.PathAccounts+"?", func(page protocol.AccountsPage) uint32 {
 		for _, v := range page.Accounts {
-			note := notes(map[string]bool{"BOINC": v.BOINC, "banned": v.Banned, "vouched": v.Vouched})
+			note := notes(map[string]bool{"BOINC": v.BOINC, "banned": v.Banned, "vouched": v.Vouched, "member": v.Approved})
 			if matches(c.Text, v.Name, v.Key.String(), note) {
 				a.Print(v)
 				rows = append(rows, []string{terminal.Printable(v.Name), v.Key.String(), terminal.DateText(v.Created), fmt.Sprint(v.Machines), fmt.Sprint(v.Credit), note})

@@ -1,0 +1,136 @@
+package jobs
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/internal/integrity/identity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+type shareCommand struct {
+	Job      string     `arg:"" help:"The job's ID or name."`
+	Accounts []task.Key `arg:"" optional:"" help:"Their keys, which sheaf job show tells them. If omitted, lists the readers." placeholder:"KEY"`
+	Remove   bool       `help:"Take their access away instead."`
+	cli.ServerFlags
+}
+
+func (c *shareCommand) Run(a *app) error {
+	request := protocol.Share{Add: c.Accounts}
+	if c.Remove {
+		request.Add, request.Remove = nil, request.Add
+	}
+	return share(a, &c.ServerFlags, c.Job, request)
+}
+
+type publishCommand struct {
+	Job string `arg:"" help:"The job's ID or name."`
+	cli.ServerFlags
+}
+
+func (c *publishCommand) Run(a *app) error {
+	return share(a, &c.ServerFlags, c.Job, protocol.Share{Publish: true})
+}
+
+func share(a *app, f *cli.ServerFlags, name string, request protocol.Share) error {
+	s, err := f.Connect(a)
+	if err == nil {
+		request.Job, err = s.Resolve(a, name)
+	}
+	if err == nil && !s.Remote.Contact().View.Private {
+		err = fmt.Errorf("this cluster is too old for private jobs, so job %s is public already", request.Job)
+	}
+	if err != nil {
+		return err
+	}
+	j, err := s.Job(a.Context, request.Job)
+	if err == nil && !s.Owns(j) {
+		err = fmt.Errorf("only the owner of job %s can share or publish it; choose that account with --account", j.Job)
+	}
+	if err == nil {
+		_, err = s.Call(a.Context, protocol.PurposeShare, request)
+	}
+	if err == nil {
+		j, err = s.Job(a.Context, request.Job)
+	}
+	if err == nil {
+		a.Print(j)
+		showPrivacy(a, s, j)
+	}
+	return err
+}
+
+// showPrivacy says who can read a job that was submitted as a private one.
+func showPrivacy(a *app, s *cli.Session, j protocol.JobView) {
+	p := cmp.Or(j.Private, &protocol.PrivateView{})
+	switch {
+	case j.Private == nil:
+		return
+	case p.Published:
+		a.Say("Job %s has been public since %s UTC, with the rest of its sweep. sheaf job fetch checks its results against their commitment in the public log.", j.Job, terminal.DateText(p.Opens))
+		return
+	case p.Withheld:
+		a.Say("Job %s of project %s is private. It is %s.", j.Job, j.Project, j.StateText())
+		if _, err := s.EnsureKey(); err == nil && !j.Forgotten() {
+			a.Say("To let you read it, its owner can run: sheaf job share %s %s", j.Job, protocol.PublicKey(s.Key))
+		}
+	case !s.Owns(j):
+		a.Say("Job %s is private. Its owner lets you read it.", j.Job)
+	case len(p.Readers) == 0:
+		a.Say("Job %s is private, and shared with nobody. Change that with sheaf job share, or sheaf job publish.", j.Job)
+	default:
+		a.Say("Job %s is private. These accounts can read it too:", j.Job)
+		for _, key := range p.Readers {
+			a.Say("  %s  %s", key, identity.Name(key))
+		}
+	}
+	if p.Opens != 0 {
+		a.Say("The cluster's policy makes it public on %s UTC.", terminal.DateText(p.Opens))
+	}
+}
+
+// warnOfPrivacy says what --private does not hide, before anything is uploaded.
+func warnOfPrivacy(a *app, s *cli.Session, p *task.Privacy) {
+	who := "Anyone can volunteer, and sees the program and the inputs and results of their tasks; --volunteer limits who does."
+	if p.Restricted() || s.Remote.Contact().View.MembersOnly {
+		who = "Its volunteers see the program and the inputs and results of their tasks."
+	}
+	a.Say("This job is private. %s Operators can see everything. That protects unpublished work, but not personal data.", who)
+	if v, err := account.Get[protocol.PolicyView](a.Context, s.Account, protocol.PathPolicy); err == nil && v.Policy.Private > 0 {
+		a.Say("This cluster makes private jobs public after %s.", terminal.Plural(int(v.Policy.Private), "day"))
+	}
+}
+
+type openCommand struct {
+	Job string `arg:"" optional:"" help:"The job's ID or name. If omitted, the link leads to the list of jobs."`
+	cli.ServerFlags
+}
+
+func (c *openCommand) Run(a *app) error {
+	s, err := c.Connect(a)
+	if err != nil {
+		return err
+	}
+	query := url.Values{}
+	if c.Job != "" {
+		id, err := s.Resolve(a, c.Job)
+		if err != nil {
+			return err
+		}
+		query.Set("job", id.String())
+	}
+	v, err := account.Get[protocol.SignInView](a.Context, s.Account, protocol.PathSignIn)
+	if err != nil {
+		return cli.IfNotFound(err, "this cluster is too old for signing in; ask its operator to upgrade it")
+	}
+	query.Set("code", v.Code)
+	link := account.BaseURL(s.Config.Servers[0]) + "/signin?" + query.Encode()
+	a.Print(map[string]string{"link": link})
+	a.Say("Open this link within %s. It signs one browser in as %s, so keep it to yourself:\n\n    %s", terminal.MillisText(uint64(protocol.SignInLife)), s.Name(), link)
+	return nil
+}

@@ -1,0 +1,105 @@
+package httpapi
+
+import (
+	"crypto/hmac"
+	"encoding/base64"
+	"encoding/binary"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/requests"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// hasSecrets reports whether some reads need an account.
+func (s *Server) hasSecrets() (has bool) {
+	s.Node.View(func(v *state.State) { has = v.Cluster().HasPrivate || v.Cluster().MembersOnly })
+	return has
+}
+
+// Visitor returns the key that has signed a request, or the account of a browser that has signed in, or zero. It is for
+// handlers that the leader serves. An outdated copy of the state must not grant access, so stale reads count as anonymous.
+func (s *Server) Visitor(r *http.Request) task.Key {
+	if answer.Query(r, "stale") == "1" && s.hasSecrets() {
+		return task.Key{}
+	}
+	if key := s.Signer(r); !key.IsZero() {
+		return key
+	}
+	cookie, err := r.Cookie(answer.SessionCookie)
+	if err != nil {
+		return task.Key{}
+	}
+	const keySize, timeSize = len(task.Key{}), 8
+	b, _ := base64.RawURLEncoding.DecodeString(cookie.Value)
+	if len(b) < keySize+timeSize {
+		return task.Key{}
+	}
+	key, until := task.Key(b[:keySize]), task.Millis(binary.BigEndian.Uint64(b[keySize:]))
+	if until <= s.Node.Now() || !hmac.Equal([]byte(cookie.Value), []byte(s.Session(key, until))) {
+		return task.Key{}
+	}
+	return key
+}
+
+// Session returns the value of a cookie that stands for an account until some time.
+func (s *Server) Session(account task.Key, until task.Millis) string {
+	b := binary.BigEndian.AppendUint64(account[:], uint64(until))
+	s.Node.View(func(v *state.State) { b = append(b, v.Cluster().Tag("sheaf session 1\n", b)...) })
+	return base64.RawURLEncoding.EncodeToString(b)
+}
+
+// openPaths are all that strangers can use of a cluster for members. A final slash covers everything below. Signed requests
+// and uploads check their senders themselves.
+var openPaths = []string{
+	protocol.PathCluster, protocol.PathNode, protocol.PathRequests, protocol.PathOpenAPI, protocol.PathJoin,
+	"/readyz", "/licenses.txt", "/assets/", "/download/", "/signin",
+}
+
+func isOpen(r *http.Request) bool {
+	covers := func(path string) bool {
+		return r.URL.Path == path || strings.HasSuffix(path, "/") && strings.HasPrefix(r.URL.Path, path)
+	}
+	return r.Method == http.MethodPut && strings.HasPrefix(r.URL.Path, "/v1/") || slices.ContainsFunc(openPaths, covers)
+}
+
+// AdmitMembers wraps all routes. In a cluster for members, a confirmed leader answers every read, so that a withdrawal
+// takes effect at once. Operators can still ask each node.
+func (s *Server) AdmitMembers(next http.Handler) http.Handler {
+	admits := func(key task.Key) (ok bool) {
+		s.Node.View(func(v *state.State) { ok = v.Registry.Admits(key) })
+		return ok
+	}
+	check := func(w http.ResponseWriter, r *http.Request) error {
+		if admits(s.Visitor(r)) {
+			next.ServeHTTP(w, r)
+		} else if strings.HasPrefix(r.URL.Path, "/v1/") || !strings.Contains(r.Header.Get("Accept"), "text/html") {
+			return requests.ErrMembersOnly
+		} else {
+			http.Redirect(w, r, protocol.PathJoin, http.StatusSeeOther)
+		}
+		return nil
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if admits(task.Key{}) || isOpen(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Vary", protocol.HeaderSignature+", Cookie") // these keep proxies from passing the answer on to strangers
+		w.Header().Set("CDN-Cache-Control", "no-store")
+		w.Header().Set("X-Accel-Expires", "0")
+		serve := check
+		if s.role(s.Signer(r)) != protocol.RoleNone {
+			serve = answer.Always(next.ServeHTTP)
+		} else if r.Method == http.MethodGet || r.Method == http.MethodHead {
+			serve = s.Forward.Confirmed(check)
+		}
+		if err := serve(w, r); err != nil {
+			s.fail(w, r, err)
+		}
+	})
+}

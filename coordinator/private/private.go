@@ -1,0 +1,225 @@
+// Package private decides who may have the files of private jobs.
+//
+// Those files never enter the public area. They are stored with the outputs, which no route serves by digest alone. A digest
+// is never permission: a reader needs a job that has the file, and a volunteer a task that reads it. To put a file into a job or a
+// result, the sender needs either of those or a receipt, which only an upload of all its bytes creates.
+package private
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/sheafgrid/sheaf/coordinator/lru"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/storage"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Node is the replicated state machine.
+type Node interface{ View(fn func(*state.State)) }
+
+// Store holds the files of private jobs.
+type Store interface {
+	Open(ctx context.Context, digest task.Digest) (storage.Blob, error)
+	ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]byte, error)
+	Keep(ctx context.Context, digests ...task.Digest) error
+}
+
+// Outputs is a Store that can also look for blobs that need not exist.
+type Outputs interface {
+	Store
+	Look(ctx context.Context, digest task.Digest, limit int64) ([]byte, error)
+	Missing(ctx context.Context, want []task.Digest) ([]task.Digest, error)
+}
+
+// TaskMaker makes a job's tasks.
+type TaskMaker interface {
+	Of(ctx context.Context, job task.JobID, spec *task.JobSpec, level uint8, index task.Digest, i uint64) (task.Task, error)
+}
+
+// Files answers on the leader.
+type Files struct {
+	node     Node
+	store    Outputs
+	tasks    TaskMaker
+	indexed  lru.Cache[task.JobID, map[task.Digest]bool] // the files that each job's index leads to
+	searches *semaphore.Weighted
+}
+
+const (
+	maxSearches = 2        // at a time, since each may go through all private jobs
+	maxIndexed  = 1 << 20  // digests in the cache
+	maxPage     = 64 << 20 // bytes of an index's list, or of a page
+)
+
+// New returns a Files.
+func New(node Node, outputs Outputs, tasks TaskMaker) *Files {
+	f := &Files{node: node, store: outputs, tasks: tasks, searches: semaphore.NewWeighted(maxSearches)}
+	f.indexed.Capacity = maxIndexed
+	return f
+}
+
+// MayRead reports whether a file belongs to a private job that the reader may see. The zero key stands for the public.
+func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest) (found bool, _ error) {
+	if err := f.searches.Acquire(ctx, 1); err != nil {
+		return false, err
+	}
+	defer f.searches.Release(1)
+	var ids []task.JobID
+	var splits []*task.JobSpec
+	check := func(d task.Digest) { found = found || d == digest }
+	f.node.View(func(v *state.State) {
+		for n := range v.Work.PrivateJobs() {
+			if found || v.Forgotten(n) || !v.MayRead(n, reader) {
+				continue
+			}
+			j, spec := v.Job(n)
+			state.JobPrograms(spec, check)
+			state.InputDigests(spec, check)
+			for _, stage := range j.Stages {
+				v.SealedParts(stage, 0, v.Stage(stage).Count, func(p state.Part) { check(p.Sheaf) })
+			}
+			if spec.HasIndex(0) {
+				ids, splits = append(ids, j.ID), append(splits, spec)
+			}
+		}
+	})
+	for i := len(splits) - 1; i >= 0 && !found; i-- {
+		files, err := f.filesOf(ctx, ids[i], splits[i])
+		if err != nil && !storage.IsMissingOrDamaged(err) { // the inputs of a finished job may be gone
+			return false, err
+		}
+		found = files[digest]
+	}
+	return found, nil
+}
+
+// filesOf returns the index of a job's split, its pages, and the files that those name.
+func (f *Files) filesOf(ctx context.Context, job task.JobID, spec *task.JobSpec) (map[task.Digest]bool, error) {
+	if files, ok := f.indexed.Get(job); ok {
+		return files, nil
+	}
+	files := map[task.Digest]bool{}
+	err := f.addIndex(ctx, spec, files)
+	if err == nil || errors.Is(err, storage.ErrNotFound) {
+		f.indexed.Put(job, files, 1+len(files))
+	}
+	return files, err
+}
+
+func (f *Files) addIndex(ctx context.Context, spec *task.JobSpec, files map[task.Digest]bool) error {
+	list, err := f.store.Look(ctx, spec.Split.Index(), maxPage)
+	files[spec.Split.Index()] = true
+	for k := uint64(0); err == nil && k < spec.Pages(0); k++ {
+		var digest task.Digest
+		if digest, err = task.PageDigest(list, k); err == nil {
+			files[digest], err = true, f.addNamed(ctx, spec, digest, files)
+		}
+	}
+	return err
+}
+
+func (f *Files) addNamed(ctx context.Context, spec *task.JobSpec, page task.Digest, files map[task.Digest]bool) error {
+	if spec.Split.Kind != task.SplitExams && len(spec.Split.InputColumns()) == 0 {
+		return nil
+	}
+	b, err := f.store.Look(ctx, page, maxPage)
+	if err != nil {
+		return err
+	}
+	if spec.Split.Kind == task.SplitExams {
+		exams, err := task.DecodeExams(b)
+		for _, e := range exams {
+			for _, in := range e.Inputs {
+				files[in.Blob], files[in.Pieces] = true, true
+			}
+		}
+		return err
+	}
+	cells, _, err := spec.Split.Table.Files(b)
+	for _, c := range cells {
+		files[c.Blob] = true
+	}
+	return err
+}
+
+// Needs reports whether an open attempt of a host reads the bytes from ≤ i < to of a file.
+func (f *Files) Needs(ctx context.Context, host task.Key, digest task.Digest, from, to int64) (bool, error) {
+	var makers []func() (task.Task, error)
+	whole := false
+	f.node.View(func(v *state.State) {
+		id, _, ok := v.HostByKey(host)
+		if !ok {
+			return
+		}
+		v.OpenOf(id, func(_ task.AttemptID, a *state.Attempt) {
+			st, i := *v.Stage(a.Stage), uint64(a.Index)
+			j, spec := v.Job(st.Job)
+			if job := j.ID; spec.Private != nil {
+				makers = append(makers, func() (task.Task, error) { return f.tasks.Of(ctx, job, spec, st.Level, st.Index, i) })
+				whole = whole || spec.Image != nil && slices.ContainsFunc(spec.Image.Layers, func(l task.Input) bool { return l.Blob == digest })
+			}
+		})
+	})
+	for i := 0; i < len(makers) && !whole; i++ {
+		t, err := makers[i]()
+		if err != nil {
+			return false, err
+		}
+		whole = t.Program == digest || slices.ContainsFunc(t.Inputs, func(in task.InputRange) bool {
+			return in.Pieces == digest || in.Blob == digest && (in.Digest == digest || in.Offset <= from && to <= in.Offset+in.Length)
+		})
+	}
+	return whole, nil
+}
+
+// Of returns the private files that an account may put into a job. All others are missing from it.
+func (f *Files) Of(account task.Key) Store { return &owned{f, account, map[task.Digest]bool{}} }
+
+type owned struct {
+	*Files
+	account task.Key
+	checked map[task.Digest]bool
+}
+
+func (o *owned) check(ctx context.Context, digest task.Digest) error {
+	if o.checked[digest] {
+		return nil
+	}
+	var receipt storage.Small
+	o.node.View(func(v *state.State) { receipt = AccountReceipt(v, o.account, digest) })
+	known, err := o.Has(ctx, receipt)
+	if err == nil && !known {
+		known, err = o.MayRead(ctx, o.account, digest)
+	}
+	if o.checked[digest] = known; err == nil && !known {
+		err = storage.ErrNotFound
+	}
+	return err
+}
+
+func (o *owned) Open(ctx context.Context, digest task.Digest) (storage.Blob, error) {
+	if err := o.check(ctx, digest); err != nil {
+		return nil, err
+	}
+	return o.store.Open(ctx, digest)
+}
+
+func (o *owned) ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]byte, error) {
+	if err := o.check(ctx, digest); err != nil {
+		return nil, err
+	}
+	return o.store.ReadAll(ctx, digest, limit)
+}
+
+func (o *owned) Keep(ctx context.Context, digests ...task.Digest) error {
+	for _, digest := range digests {
+		if err := o.check(ctx, digest); err != nil {
+			return err
+		}
+	}
+	return o.store.Keep(ctx, digests...)
+}

@@ -1,0 +1,146 @@
+package state
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"iter"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+// Access says who may read a job whose specification is private. An examination goes by the job that it examines.
+type Access struct {
+	Readers    []task.Key  `msgpack:"r,omitempty" since:"4"` // replaced, but never modified
+	Opens      task.Millis `msgpack:"o,omitempty" since:"4"` // from when on everyone may; 0 means never
+	Commitment uint64      `msgpack:"c,omitempty" since:"4"` // see protocol.PrivateView
+}
+
+// Hidden reports whether a job is private, and has not been published.
+func (s *jobTable) Hidden(n task.JobNumber) bool {
+	opens := s.owner(n).Access.Opens
+	return s.specs[n].Private != nil && (opens == 0 || s.cluster.Now < opens)
+}
+
+// PrivateJobs iterates over the jobs in memory that were submitted as private ones, including their examinations.
+func (s *jobTable) PrivateJobs() iter.Seq[task.JobNumber] {
+	return func(yield func(task.JobNumber) bool) {
+		for n := range s.private.From(0) {
+			if s.jobs.Has(n) && !yield(n) {
+				return
+			}
+		}
+	}
+}
+
+// MayRead reports whether a key may see a job's name, specification, inputs and results. The cluster's referees may, since
+// they compute its tasks, and so may its moderators and admins.
+func (s *State) MayRead(n task.JobNumber, reader task.Key) bool {
+	j := s.Work.owner(n)
+	if !s.Work.Hidden(n) {
+		return true
+	}
+	return !reader.IsZero() && (s.Registry.MayReferee(reader, j.Account) || slices.Contains(j.Access.Readers, reader) || s.cluster.Role(reader) >= protocol.RoleModerator)
+}
+
+// notePrivacy sets the access to a new job. A job that continues a private sweep has the same readers.
+func (s *Work) notePrivacy(j *Job, spec *task.JobSpec) {
+	if spec.Private == nil {
+		s.registry.makePublic(j.Map, j.Reduce, j.Examiner)
+		return
+	}
+	s.cluster.HasPrivate = true
+	if first, ok := s.numbers[spec.Continues]; ok && s.specs[first].Private != nil {
+		j.Access.Readers, j.Access.Opens = s.jobs.At(first).Access.Readers, s.jobs.At(first).Access.Opens
+	} else if days := s.cluster.Policy.Private; days > 0 && j.Of == 0 {
+		j.Access.Opens = s.cluster.Now + task.Millis(days)*charter.Day
+	}
+}
+
+// makePublic notes that some programs are public blobs now.
+func (s *Registry) makePublic(versions ...task.VersionID) {
+	for _, id := range versions {
+		if id != 0 && s.versions.At(id).Private {
+			s.versions.Edit(id).Private = false
+		}
+	}
+}
+
+// concealRelease replaces the digests in a private job's announcement. The root of a level is still that of its chunks, so
+// an audit needs no special rule.
+func (s *Work) concealRelease(stage task.StageID, a *protocol.AnnouncedRelease, privacy *task.Privacy) {
+	a.Root, a.Others = privacy.Conceal(a.Root), privacy.Conceal(a.Others)
+	if a.LevelRoot.IsZero() {
+		return
+	}
+	if a.Level == 0 && a.Of.IsZero() {
+		s.editJobOf(stage).Access.Commitment, _ = s.log.Tree()
+		s.log.add(&protocol.AnnouncedCommitment{Job: a.Job, Commitment: privacy.Conceal(a.LevelRoot)})
+	}
+	var tree task.Tree
+	for c, chunk := range s.tasks[stage].chunks.From(0) {
+		tree.AddSubtree(privacy.Conceal(chunk.Root), s.sizeOf(stage, c))
+	}
+	a.LevelRoot = tree.Root()
+}
+
+// ShareJob changes who may read a private job and the rest of its sweep.
+type ShareJob struct {
+	Request `msgpack:"q"`
+	Share   protocol.Share `msgpack:"s"`
+}
+
+func (c *ShareJob) apply(s *State) Answer {
+	id := c.Share.Job
+	n, ok := s.JobByID(id)
+	if !ok && !s.Chains.exists(id) {
+		return refuse(noSuchJob, id)
+	}
+	if !ok || s.Work.specs[n].Private == nil || s.Work.jobs.At(n).Of != 0 || s.Forgotten(n) {
+		return refuse(jobIsPublic, id)
+	}
+	j, spec := s.Job(n)
+	if s.Account(j.Account).Key != c.Request.Key {
+		return refuse(notYourJob, id)
+	}
+	if !s.Work.Hidden(n) {
+		return Answer{Job: id, Existed: true}
+	}
+	var readers []task.Key
+	for _, key := range slices.Concat(j.Access.Readers, c.Share.Add) {
+		if !slices.Contains(readers, key) && !slices.Contains(c.Share.Remove, key) {
+			readers = append(readers, key)
+		}
+	}
+	if len(readers) > task.MaxNamed {
+		return refuse(tooManyReaders, task.MaxNamed)
+	}
+	first := id
+	if !spec.Continues.IsZero() {
+		first = spec.Continues
+	}
+	for _, k := range s.Archive.Sweep(first) {
+		if !s.Forgotten(k) && s.Work.Hidden(k) {
+			s.Work.share(k, readers, c.Share.Publish)
+		}
+	}
+	return Answer{Job: id}
+}
+
+func (s *Work) share(n task.JobNumber, readers []task.Key, publish bool) {
+	j := s.jobs.Edit(n)
+	j.Access.Readers = readers
+	if publish {
+		j.Access.Opens = s.cluster.Now
+		s.log.add(&protocol.AnnouncedPublication{Job: j.ID})
+	}
+}
+
+// Tag returns a value that only the cluster's coordinators can compute.
+func (c *Cluster) Tag(purpose string, parts ...[]byte) []byte {
+	mac := hmac.New(sha256.New, c.Secret)
+	mac.Write(slices.Concat([]byte(purpose), slices.Concat(parts...)))
+	return mac.Sum(nil)
+}

@@ -1,0 +1,65 @@
+package state_test
+
+import (
+	"testing"
+
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/charter"
+)
+
+func (w *world) submitPrivate() task.JobNumber {
+	s := spec(2, 2)
+	s.Private = &task.Privacy{Salt: task.Digest{1}}
+	return w.submit(s)
+}
+
+func TestThePolicyLimitsOnlyLaterPrivateJobs(t *testing.T) {
+	w := newWorld(t)
+	w.raise()
+	earlier := w.submitPrivate()
+	p := w.s.Cluster().Policy
+	p.Private = 30
+	w.must(&state.SetPolicy{Request: w.request(operator), Policy: p})
+	for range 10 {
+		w.pass(charter.Day) // until the policy is in force
+	}
+	later := w.submitPrivate()
+	for day := range 32 {
+		s := w.copied()
+		if s.MayRead(earlier, task.Key{}) || s.MayRead(later, task.Key{}) != (day >= 30) {
+			t.Fatalf("on day %d, the public may read the earlier job: %t; the later one: %t", day, s.MayRead(earlier, task.Key{}), s.MayRead(later, task.Key{}))
+		}
+		w.pass(charter.Day)
+	}
+}
+
+func TestAnInvitationWorksOnceAndExpires(t *testing.T) {
+	w := newWorld(t)
+	w.raise()
+	set := func(by task.Key, a protocol.SetAccess) state.Command {
+		return &state.SetAccess{Request: w.request(by), Access: a}
+	}
+	join := func(account byte, code byte) state.Command {
+		return &state.Join{Request: w.request(key(account)), Code: task.Digest{code}}
+	}
+	host := w.host(10)
+	w.must(set(operator, protocol.SetAccess{MembersOnly: new(true)}))
+	w.refusedAs(protocol.CodeNotAllowed, set(publisher, protocol.SetAccess{Approve: publisher}))
+	w.must(set(operator, protocol.SetAccess{Invitation: task.Digest{1}, For: 60_000}))
+	w.must(set(operator, protocol.SetAccess{Invitation: task.Digest{2}, For: 60_000}))
+
+	w.refusedAs(protocol.CodeNotAllowed, join(101, 3))
+	w.must(join(101, 1)) // the host's account
+	w.refusedAs(protocol.CodeNotAllowed, join(150, 1))
+	w.pass(60_000)
+	w.refusedAs(protocol.CodeNotAllowed, join(150, 2))
+	if r := w.copied().Registry; !r.Admits(host) || !r.Admits(operator) || r.Admits(key(150)) || r.Admits(publisher) {
+		t.Error("want only the operator and the invited account's host to be admitted")
+	}
+	w.must(set(operator, protocol.SetAccess{Withdraw: key(101)}))
+	if w.s.Registry.Admits(host) {
+		t.Error("the host of a withdrawn account is admitted")
+	}
+}

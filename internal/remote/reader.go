@@ -1,0 +1,73 @@
+package remote
+
+import (
+	"context"
+	"crypto/ed25519"
+	"maps"
+
+	"github.com/sheafgrid/sheaf/internal/remote/http"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// SetReader names the key for reads that have none of their own. They stay anonymous until a coordinator asks for a
+// signature, or SignReads is called. Mirrors never get one.
+func (r *Remote) SetReader(key ed25519.PrivateKey) {
+	if key != nil {
+		r.reader.Store(&key)
+	}
+}
+
+// SignReads makes all later reads carry the reader's signature.
+func (r *Remote) SignReads() { r.signs.Store(true) }
+
+// read sends a GET request to a coordinator. If that asks for a signature, it sends the request again with one.
+func (r *Remote) read(req *http.Request, path string, send func(*http.Request) (*http.Response, error)) (*http.Response, error) {
+	key := r.reader.Load()
+	if key == nil || path == protocol.PathCluster { // signing needs the time that the latter tells
+		return send(req)
+	}
+	if !r.signs.Load() {
+		resp, err := send(req)
+		if err != nil || resp.Header.Get(protocol.HeaderSign) == "" {
+			return resp, err
+		}
+		drain(resp.Body)
+		r.SignReads()
+	}
+	signed, err := http.NewRequestWithContext(req.Context(), http.MethodGet, req.URL.String(), http.NoBody)
+	if err != nil {
+		return nil, &ownError{err}
+	}
+	maps.Copy(signed.Header, req.Header)
+	if err := r.sign(req.Context(), signed.Header, path, *key); err != nil {
+		return nil, err
+	}
+	return send(signed)
+}
+
+// Privately prepares the download of a private job's file, which only the leader serves.
+func (d *Downloader) Privately(blob task.Digest) *Transfer {
+	d.remote.SignReads()
+	t := d.FromCoordinators(blob)
+	t.failover = true
+	return t
+}
+
+// Invited reports whether an address was an invitation's link, and Join has not succeeded yet.
+func (r *Remote) Invited() bool {
+	code, _ := r.invitation.Load().(string)
+	return code != ""
+}
+
+// Join uses the invitation, if there is one, to make an account a member of the cluster.
+func (r *Remote) Join(ctx context.Context, account ed25519.PrivateKey, name string) error {
+	if !r.Invited() {
+		return nil
+	}
+	_, err := r.NewSession(account).Call(ctx, protocol.PurposeJoin, protocol.Join{Code: r.invitation.Load().(string), Name: name})
+	if err == nil {
+		r.invitation.Store("")
+	}
+	return err
+}
