@@ -213,6 +213,7 @@ func (a *Assembly) route() {
 		a.api.Mount(routes)
 	}
 	a.api.Mount(answer.Routes{"POST " + protocol.PathReclaim + "{request}": a.serveReclaim})
+	a.api.NoPage = a.hooks.NoPage
 	api := a.api.AdmitMembers(cmp.Or[http.Handler](a.hooks.Gateway, a.api))
 	a.outside, a.inside = http.NewServeMux(), http.NewServeMux()
 	a.outside.HandleFunc("GET /healthz", a.serveLiveness)

@@ -16,6 +16,7 @@ const paths = {
   [`/jobs/${sweep}`]: "sweep-done", [`/jobs/${sweep}?x=final&by=gamma&sort=final&order=descending`]: "sweep-histogram", [`/jobs/${sweepRuns}`]: "sweep-runs",
   [`/jobs/${chain}`]: "chain",
   "/people": "people", "/teams/engines": "team", "/shares": "shares", "/partners": "partners", "/log": "log", "/health": "health", "/give": "give", "/bring": "bring", "/api": "api",
+  "/nowhere": "not-found",
 };
 let failures = 0;
 

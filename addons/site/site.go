@@ -105,6 +105,13 @@ func (s *Site) Routes() answer.Routes {
 	}
 }
 
+// NoPage returns the handler for an address that has no route.
+func (s *Site) NoPage() answer.Handler {
+	return s.page("", func(*http.Request, web.Top) (web.Page, error) {
+		return nil, protocol.Refuse(protocol.CodeNotFound, "there is no page at this address")
+	})
+}
+
 // builder returns the data of a page, given the header that all pages share.
 type builder func(*http.Request, web.Top) (web.Page, error)
 

@@ -78,6 +78,7 @@ type Core struct {
 // Hooks are what add-ons contribute to a node. Every field is optional.
 type Hooks struct {
 	Routes  []answer.Routes                 // added to the API
+	NoPage  answer.Handler                  // tells a browser that no route has the address
 	Gateway http.Handler                    // receives the API's requests, including forwarded ones, and passes those that it does not serve to Core.API
 	Wrap    func(http.Handler) http.Handler // wraps the handler of the clients' port, ahead of all routing
 	Checks  requests.Checks

@@ -53,7 +53,8 @@ type Config struct {
 // Server is the http.Handler for clients, publishers and browsers.
 type Server struct {
 	Config
-	mux http.ServeMux
+	NoPage answer.Handler // answers browsers where no route does; may be nil, and may be set until the first request
+	mux    http.ServeMux
 }
 
 // New returns a Server.
@@ -66,18 +67,31 @@ func New(cfg Config) *Server {
 // Mount adds routes. The errors of their handlers are sent as refusals in JSON.
 func (s *Server) Mount(routes answer.Routes) {
 	for pattern, serve := range routes {
-		s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			if err := serve(w, r); err != nil {
-				s.fail(w, r, err)
-			}
-		})
+		s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { s.call(serve, w, r) })
 	}
+}
+
+func (s *Server) call(serve answer.Handler, w http.ResponseWriter, r *http.Request) {
+	if err := serve(w, r); err != nil {
+		s.fail(w, r, err)
+	}
+}
+
+// wantsPage reports whether a browser is asking for something outside the API.
+func wantsPage(r *http.Request) bool {
+	return !strings.HasPrefix(r.URL.Path, "/v1/") && strings.Contains(r.Header.Get("Accept"), "text/html")
 }
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	if r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path, "/v1/") {
 		w.Header().Set("Access-Control-Allow-Origin", "*") // other sites' scripts may read what everybody may
+	}
+	if s.NoPage != nil && wantsPage(r) {
+		if _, pattern := s.mux.Handler(r); pattern == "" {
+			s.call(s.NoPage, w, r)
+			return
+		}
 	}
 	s.mux.ServeHTTP(w, r)
 }

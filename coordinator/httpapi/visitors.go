@@ -77,7 +77,7 @@ func (s *Server) AdmitMembers(next http.Handler) http.Handler {
 	check := func(w http.ResponseWriter, r *http.Request) error {
 		if admits(s.Visitor(r)) {
 			next.ServeHTTP(w, r)
-		} else if strings.HasPrefix(r.URL.Path, "/v1/") || !strings.Contains(r.Header.Get("Accept"), "text/html") {
+		} else if !wantsPage(r) {
 			return requests.ErrMembersOnly
 		} else {
 			http.Redirect(w, r, protocol.PathJoin, http.StatusSeeOther)
@@ -98,8 +98,6 @@ func (s *Server) AdmitMembers(next http.Handler) http.Handler {
 		} else if r.Method == http.MethodGet || r.Method == http.MethodHead {
 			serve = s.Forward.Confirmed(check)
 		}
-		if err := serve(w, r); err != nil {
-			s.fail(w, r, err)
-		}
+		s.call(serve, w, r)
 	})
 }

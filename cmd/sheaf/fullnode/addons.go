@@ -64,6 +64,7 @@ func (a Addons) Attach(core addon.Core) addon.Hooks {
 
 	hooks := addon.Hooks{
 		Routes:  []answer.Routes{website.Routes(), lending.Routes(), forecaster.Routes(), boinc.APIRoutes(), backupapi.Routes(core)},
+		NoPage:  website.NoPage(),
 		Gateway: boinc,
 		Monitor: monitor,
 		Wrap:    gateway.AcceptDoubleSlashes,
