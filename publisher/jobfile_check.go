@@ -79,11 +79,12 @@ func (f *JobFile) eachFile(visit func(key, name string)) {
 
 // missing reports the files that the job names but that do not exist. Plan checks the contents of the others.
 func (f *JobFile) missing() (m []Mistake) {
+	reported := map[string]bool{"": true}
 	f.eachFile(func(key, name string) {
 		var wrong *JobFileError
 		_, err := os.Stat(f.local(name))
-		if name != "" && errors.Is(err, fs.ErrNotExist) && errors.As(f.fileError(key, name, err), &wrong) {
-			m = append(m, wrong.Mistakes...)
+		if !reported[name] && errors.Is(err, fs.ErrNotExist) && errors.As(f.fileError(key, name, err), &wrong) {
+			m, reported[name] = append(m, wrong.Mistakes...), true
 		}
 	})
 	return m
