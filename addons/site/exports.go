@@ -17,7 +17,7 @@ import (
 // sweep returns the jobs that share a table with the requested job.
 func (s *Site) sweep(r *http.Request) (jobs []sweepJob, err error) {
 	reader := s.Visitor(r)
-	err = s.Views.WithResults(r.PathValue("job"), reader, func(v *state.State, n task.JobNumber) { jobs = sweepOf(v, n, reader, false) })
+	err = s.Views.WithResults(r.PathValue("job"), reader, func(v *state.State, n task.JobNumber) { jobs = sweepOf(v, n, reader) })
 	return jobs, err
 }
 

@@ -84,9 +84,8 @@ func (s *Site) jobPage(r *http.Request, top web.Top) (web.Page, error) {
 		if page.Job = views.Job(v, n, reader, there); page.Job.Withheld() {
 			return
 		}
-		page.Own = reader == page.Job.Publisher && !page.Job.Forgotten() && v.Archive.Job(n).Kind != state.StubExam
-		sweep = sweepOf(v, n, reader, page.Own)
 		j, _ := v.Job(n)
+		page.Own, sweep = owns(v, j, reader) && !page.Job.Forgotten(), sweepOf(v, n, reader)
 		sealed := v.Stage(j.Stages[0]).Sealed
 		from := sealed - min(sealed, maxSheavesShown) // chunks are sealed about in their order
 		v.SealedParts(j.Stages[0], from, from+2*maxSheavesShown, func(p state.Part) { page.Sheaves = append(page.Sheaves, views.Sheaf(p)) })
@@ -99,10 +98,7 @@ func (s *Site) jobPage(r *http.Request, top web.Top) (web.Page, error) {
 	}
 	page.Titles = s.titles([]protocol.JobView{page.Job})
 	if err == nil && !page.Job.Forgotten() && !page.Job.Withheld() {
-		page.Results = s.resultsOf(r, page.Job.Job, sweep)
-		if page.Own {
-			s.addFailures(r, &page, sweep)
-		}
+		s.addResults(r, &page, sweep)
 	}
 	return page, err
 }
@@ -117,10 +113,11 @@ func listProjects(v *state.State, most int) (all []web.Project, more int) {
 			ended[l.Project] += n
 		}
 	}
-	native := onlyNative(v)
+	native, restricted := allRunning(v, isNative), allRunning(v, isRestricted)
 	for id := range v.Projects() {
 		one := projectOf(v, id)
-		one.Running, one.Ended, one.NeedsClient = running[id], ended[id], native[id]
+		one.Running, one.Ended = running[id], ended[id]
+		one.NeedsClient, one.Restricted = native[id], restricted[id]
 		all = append(all, one)
 	}
 	slices.Reverse(all)
@@ -132,7 +129,7 @@ func listProjects(v *state.State, most int) (all []web.Project, more int) {
 // rank orders projects. Anybody can be a guest, so a guest's project never displaces a busy one that was vouched for.
 func rank(p web.Project) int {
 	switch {
-	case p.Running == 0:
+	case p.Running == 0 || p.Restricted:
 		return 3
 	case p.Class == charter.Guest:
 		return 2
@@ -142,21 +139,24 @@ func rank(p web.Project) int {
 	return 0
 }
 
-// onlyNative reports, for each project with running jobs, whether all of them use native programs.
-func onlyNative(v *state.State) map[task.ProjectID]bool {
-	only := map[task.ProjectID]bool{}
+func isNative(spec *task.JobSpec) bool     { return task.PlatformOf(spec.Meter).Native() }
+func isRestricted(spec *task.JobSpec) bool { return spec.Private.Restricted() }
+
+// allRunning reports, for each project with running jobs, whether all of them pass the test.
+func allRunning(v *state.State, test func(*task.JobSpec) bool) map[task.ProjectID]bool {
+	all := map[task.ProjectID]bool{}
 	for _, n := range v.ActiveJobs() {
 		j, spec := v.Job(n)
-		if native, seen := only[j.Project]; native || !seen {
-			only[j.Project] = task.PlatformOf(spec.Meter).Native()
+		if soFar, seen := all[j.Project]; soFar || !seen {
+			all[j.Project] = test(spec)
 		}
 	}
-	return only
+	return all
 }
 
 func projectOf(v *state.State, id task.ProjectID) web.Project {
 	p := v.Project(id)
-	return web.Project{ProjectView: views.Project(v, id), OwnerName: v.Account(p.Owner).Name, Created: p.Created}
+	return web.Project{ProjectView: views.Project(v, id), OwnerName: v.Account(p.Owner).Name, Created: p.Created, MembersOnly: v.Cluster().MembersOnly}
 }
 
 func (s *Site) projectsPage(r *http.Request, top web.Top) (web.Page, error) {
@@ -182,7 +182,7 @@ func (s *Site) projectPage(r *http.Request, top web.Top) (web.Page, error) {
 			return
 		}
 		page.Project = projectOf(v, id)
-		page.Project.NeedsClient = onlyNative(v)[id]
+		page.Project.NeedsClient, page.Project.Restricted = allRunning(v, isNative)[id], allRunning(v, isRestricted)[id]
 		for version, one := range v.Versions() {
 			_, app := v.ProgramVersion(version)
 			if app.Project != id {

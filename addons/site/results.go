@@ -30,15 +30,16 @@ const (
 	widePlot, narrowPlot = 900, 330 // pixels
 )
 
-// resultsOf returns the table of a sweep, for the page of one of its jobs. If results cannot be read, that section
+// addResults adds the table of a sweep to the page of one of its jobs. If results cannot be read, that section
 // says so and the rest of the page is still shown.
-func (s *Site) resultsOf(r *http.Request, id task.JobID, jobs []sweepJob) web.Results {
-	out := web.Results{Running: running(jobs), Query: tableQuery(r)}
+func (s *Site) addResults(r *http.Request, page *web.Job, jobs []sweepJob) {
+	out := &page.Results
+	out.Running, out.Query = running(jobs), tableQuery(r)
 	for _, j := range jobs {
 		if j.forgotten {
 			continue
 		}
-		if j.id != id {
+		if j.id != page.Job.Job {
 			out.Others = append(out.Others, j.id)
 		} else if j.reduction != 0 {
 			var err error
@@ -53,22 +54,24 @@ func (s *Site) resultsOf(r *http.Request, id task.JobID, jobs []sweepJob) web.Re
 			out.Waiting, out.Failed, out.Notes = t.table.Count(table.Waiting), t.table.Count(table.Failed), t.table.Notes()
 			out.Notes = append(t.table.Warnings(), out.Notes...)
 			out.Calls = t.table.Packed()
-			addRows(&out, withPublicStates(t.sheet, jobs))
-			addPlot(&out, t.sheet)
+			addRows(out, withPublicStates(t.sheet, jobs))
+			addPlot(out, t.sheet)
+			if page.Own {
+				s.addFailures(page, t)
+			}
 			return nil
 		})
 	}
 	if err != nil {
 		out.Missing = protocol.AsError(err).Text
 	}
-	return out
 }
 
 // withPublicStates relabels the rows that a running job has not released. The table calls them "waiting", although their
 // tasks may be running or finished; the public must not learn which (T3).
 func withPublicStates(sheet table.Sheet, jobs []sweepJob) table.Sheet {
 	at := slices.IndexFunc(sheet.Columns, func(c table.Column) bool { return c.Kind == table.Status && c.Name == "state" })
-	if at < 0 || !running(jobs) || slices.ContainsFunc(jobs, func(j sweepJob) bool { return j.own }) {
+	if at < 0 || !running(jobs) || hasOwn(jobs) {
 		return sheet
 	}
 	sheet.Columns = slices.Clone(sheet.Columns) // the original is cached

@@ -54,8 +54,7 @@ func (s *Site) issueCode(r *http.Request) (any, error) {
 func (s *Site) signIn(w http.ResponseWriter, r *http.Request) error {
 	account, ok := s.codes.take(answer.Query(r, "code"), s.Node.Now())
 	if !ok {
-		s.sendRefusal(w, protocol.Refuse(protocol.CodeNotAllowed, "this link has expired, has been used, or was not copied completely; get a new one with sheaf job open"))
-		return nil
+		return protocol.Refuse(protocol.CodeNotAllowed, "this link has expired, has been used, or was not copied completely; get a new one with sheaf job open")
 	}
 	s.setSession(w, s.Session(account, s.Node.Now()+task.Millis(sessionLife.Milliseconds())), int(sessionLife.Seconds()))
 	next := "/jobs"
@@ -66,9 +65,10 @@ func (s *Site) signIn(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Site) signOut(w http.ResponseWriter, _ *http.Request) (next string, _ error) {
+func (s *Site) signOut(w http.ResponseWriter, r *http.Request) error {
 	s.setSession(w, "", -1)
-	return "/", nil
+	http.Redirect(w, r, "/", http.StatusSeeOther)
+	return nil
 }
 
 func (s *Site) setSession(w http.ResponseWriter, value string, seconds int) {
@@ -89,20 +89,27 @@ func (s *Site) personal(serve answer.Handler) answer.Handler {
 	}
 }
 
-// form returns the handler for a button, which acts on the leader and returns the page to go to.
-func (s *Site) form(act func(http.ResponseWriter, *http.Request) (next string, _ error)) answer.Handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
+// sameOrigin refuses the requests that other sites make a browser send.
+func (s *Site) sameOrigin(serve answer.Handler) answer.Handler {
+	return s.errorsAsPages(func(w http.ResponseWriter, r *http.Request) error {
 		if err := new(http.CrossOriginProtection).Check(r); err != nil {
 			return protocol.Refuse(protocol.CodeNotAllowed, "this button works only on the cluster's own pages (%v)", err)
 		}
+		return serve(w, r)
+	})
+}
+
+// form returns the handler for a button, which acts on the leader and returns the page to go to.
+func (s *Site) form(act func(*http.Request) (next string, _ error)) answer.Handler {
+	return s.sameOrigin(func(w http.ResponseWriter, r *http.Request) error {
 		return s.Requests.AtLeader(w, r, 1<<10, func([]byte) {
-			if next, err := act(w, r); err != nil {
+			if next, err := act(r); err != nil {
 				s.sendRefusal(w, err)
 			} else {
 				http.Redirect(w, r, next, http.StatusSeeOther)
 			}
 		})
-	}
+	})
 }
 
 func (s *Site) sendRefusal(w http.ResponseWriter, err error) {

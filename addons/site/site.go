@@ -80,10 +80,10 @@ func (s *Site) Routes() answer.Routes {
 		"GET /give":                              s.page("give", s.givePage),
 		"GET /bring":                             s.page("bring", func(_ *http.Request, top web.Top) (web.Page, error) { return web.Bring{Top: top}, nil }),
 		"GET /api":                               s.page("api", s.apiPage),
-		"GET " + protocol.PathJoin + "{code...}": s.page("", s.joinPage),
+		"GET " + protocol.PathJoin + "{code...}": s.statePage("", s.joinPage),
 		"GET " + protocol.PathSignIn:             s.Forward.Confirmed(answer.JSON(s.issueCode)),
-		"GET /signin":                            s.Forward.Confirmed(s.signIn),
-		"POST /signout":                          s.form(s.signOut),
+		"GET /signin":                            s.errorsAsPages(s.Forward.Confirmed(s.signIn)),
+		"POST /signout":                          s.sameOrigin(s.signOut),
 		"POST /jobs/{job}/cancel":                s.form(s.cancel),
 		"POST /jobs/{job}/retry":                 s.form(s.retry),
 		"GET /health":                            s.serveHealth,
@@ -127,7 +127,7 @@ func (s *Site) statePage(here string, fn builder) answer.Handler {
 
 // page returns the handler for a page under the menu item here. Errors are shown as pages too.
 func (s *Site) page(here string, fn builder) answer.Handler {
-	return s.personal(func(w http.ResponseWriter, r *http.Request) error {
+	return s.errorsAsPages(s.personal(func(w http.ResponseWriter, r *http.Request) error {
 		top, known := s.top(w, here), s.Members.NotYet() == nil
 		if visitor := s.Visitor(r); !visitor.IsZero() {
 			top.Visitor = identity.Name(visitor)
@@ -140,7 +140,16 @@ func (s *Site) page(here string, fn builder) answer.Handler {
 		}
 		s.sendPage(w, page, status)
 		return nil
-	})
+	}))
+}
+
+func (s *Site) errorsAsPages(serve answer.Handler) answer.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if err := serve(w, r); err != nil {
+			s.sendRefusal(w, err)
+		}
+		return nil
+	}
 }
 
 func (s *Site) top(w http.ResponseWriter, here string) web.Top {
@@ -175,6 +184,6 @@ func (s *Site) sendPage(w http.ResponseWriter, page web.Page, status int) {
 		tab.Isolate(h)
 	}
 	h.Set("Content-Security-Policy", policy)
-	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("Referrer-Policy", "same-origin") // with no-referrer, forms would send no Origin to check
 	answer.Send(w, status, "text/html; charset=utf-8", "no-store", b.Bytes())
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/lru"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/table"
@@ -35,11 +36,11 @@ func tableTooLarge() error {
 
 // sweepJob is the state of one job of a table. It is the cache key: the table changes only when a sweepJob does.
 type sweepJob struct {
-	id                 task.JobID
-	spec               *task.JobSpec
-	running, forgotten bool
-	stage, reduction   task.StageID // the first level, and the last one of a reduction that is done
-	released, errata   uint64
+	id                            task.JobID
+	spec                          *task.JobSpec
+	running, resumable, forgotten bool
+	stage, reduction              task.StageID // the first level, and the last one of a reduction that is done
+	released, errata              uint64
 
 	// own is set in its publisher's table, which includes the results that are not final. Those change with returned and decided.
 	own               bool
@@ -48,8 +49,9 @@ type sweepJob struct {
 
 // sweepOf returns the jobs that share a table with job n, including forgotten jobs, oldest first. It leaves out those
 // that the reader may not see.
-func sweepOf(v *state.State, n task.JobNumber, reader task.Key, own bool) (jobs []sweepJob) {
+func sweepOf(v *state.State, n task.JobNumber, reader task.Key) (jobs []sweepJob) {
 	named, spec := v.Job(n)
+	own := owns(v, named, reader)
 	for _, k := range v.Archive.Sweep(cmp.Or(spec.Continues, named.ID)) {
 		if v.Forgotten(k) {
 			jobs = append(jobs, sweepJob{id: v.Archive.Job(k).ID, forgotten: true})
@@ -59,7 +61,7 @@ func sweepOf(v *state.State, n task.JobNumber, reader task.Key, own bool) (jobs 
 			continue
 		}
 		j, spec := v.Job(k)
-		one := sweepJob{id: j.ID, spec: spec, running: j.State == state.JobRunning, stage: j.Stages[0], released: v.Released(j.Stages[0])}
+		one := sweepJob{id: j.ID, spec: spec, running: j.State == state.JobRunning, resumable: views.Resumable(v, j, spec), stage: j.Stages[0], released: v.Released(j.Stages[0])}
 		if st := v.Stage(one.stage); own && one.released < st.Count {
 			one.own, one.returned, one.decided = true, j.Returned, st.Accepted+st.Failed
 		}
@@ -92,7 +94,19 @@ type finalTable struct {
 // that readers leave the other cores to the cluster.
 type tables struct {
 	making, drawing turns
-	kept            lru.Cache[task.JobID, *finalTable] // by the first job of the sweep
+	kept            lru.Cache[tableKey, *finalTable]
+}
+
+// tableKey keeps a publisher's table apart from the public one, so that they do not evict each other.
+type tableKey struct {
+	first task.JobID
+	own   bool
+}
+
+func keyOf(jobs []sweepJob) tableKey { return tableKey{jobs[0].id, hasOwn(jobs)} }
+
+func hasOwn(jobs []sweepJob) bool {
+	return slices.ContainsFunc(jobs, func(j sweepJob) bool { return j.own })
 }
 
 // turns is a semaphore.
@@ -111,7 +125,7 @@ func (t turns) do(ctx context.Context, fn func() error) error {
 }
 
 func (c *tables) find(jobs []sweepJob) *finalTable {
-	t, ok := c.kept.Get(jobs[0].id)
+	t, ok := c.kept.Get(keyOf(jobs))
 	if ok && slices.Equal(t.jobs, jobs) && (t.retry.IsZero() || time.Now().Before(t.retry)) {
 		return t
 	}
@@ -136,7 +150,7 @@ func (s *Site) table(ctx context.Context, jobs []sweepJob) (t *finalTable, err e
 		t = s.tables.find(jobs) // another request may have built it meanwhile
 		if t == nil {
 			t = s.buildTable(ctx, jobs)
-			s.tables.kept.Put(jobs[0].id, t, 1)
+			s.tables.kept.Put(keyOf(jobs), t, 1)
 		}
 		return t.err
 	})

@@ -56,8 +56,8 @@ func (s *Server) Session(account task.Key, until task.Millis) string {
 // openPaths are all that strangers can use of a cluster for members. A final slash covers everything below. Signed requests
 // and uploads check their senders themselves.
 var openPaths = []string{
-	protocol.PathCluster, protocol.PathNode, protocol.PathRequests, protocol.PathOpenAPI, protocol.PathJoin,
-	"/readyz", "/licenses.txt", "/assets/", "/download/", "/signin",
+	protocol.PathCluster, protocol.PathNode, protocol.PathRequests, protocol.PathOpenAPI, protocol.PathJoin, protocol.PathLogo,
+	"/readyz", "/licenses.txt", "/assets/", "/download/", "/signin", "/signout",
 }
 
 func isOpen(r *http.Request) bool {

@@ -8,7 +8,9 @@ package private
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -47,27 +49,35 @@ type Files struct {
 	tasks    TaskMaker
 	indexed  lru.Cache[task.JobID, map[task.Digest]bool] // the files that each job's index leads to
 	searches *semaphore.Weighted
+	public   *semaphore.Weighted // anonymous searches, which must not keep accounts waiting
 }
 
 const (
-	maxSearches = 2        // at a time, since each may go through all private jobs
+	maxSearches = 2 // at a time, since each may go through all private jobs
+	searchWait  = 5 * time.Second
 	maxIndexed  = 1 << 20  // digests in the cache
 	maxPage     = 64 << 20 // bytes of an index's list, or of a page
 )
 
 // New returns a Files.
 func New(node Node, outputs Outputs, tasks TaskMaker) *Files {
-	f := &Files{node: node, store: outputs, tasks: tasks, searches: semaphore.NewWeighted(maxSearches)}
+	f := &Files{node: node, store: outputs, tasks: tasks, searches: semaphore.NewWeighted(maxSearches), public: semaphore.NewWeighted(1)}
 	f.indexed.Capacity = maxIndexed
 	return f
 }
 
 // MayRead reports whether a file belongs to a private job that the reader may see. The zero key stands for the public.
 func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest) (found bool, _ error) {
-	if err := f.searches.Acquire(ctx, 1); err != nil {
-		return false, err
+	turns := f.searches
+	if reader.IsZero() {
+		turns = f.public
 	}
-	defer f.searches.Release(1)
+	waiting, cancel := context.WithTimeout(ctx, searchWait)
+	defer cancel()
+	if turns.Acquire(waiting, 1) != nil {
+		return false, fmt.Errorf("%w: the leader is busy with other private files", storage.ErrUnavailable)
+	}
+	defer turns.Release(1)
 	var ids []task.JobID
 	var splits []*task.JobSpec
 	check := func(d task.Digest) { found = found || d == digest }

@@ -45,14 +45,15 @@ func (s *State) MayRead(n task.JobNumber, reader task.Key) bool {
 	return !reader.IsZero() && (s.Registry.MayReferee(reader, j.Account) || slices.Contains(j.Access.Readers, reader) || s.cluster.Role(reader) >= protocol.RoleModerator)
 }
 
-// notePrivacy sets the access to a new job. A job that continues a private sweep has the same readers.
+// notePrivacy sets the access to a new job. A job that continues a private sweep has the same readers. A forgotten job's
+// readers may be out of date, so it passes on none.
 func (s *Work) notePrivacy(j *Job, spec *task.JobSpec) {
 	if spec.Private == nil {
 		s.registry.makePublic(j.Map, j.Reduce, j.Examiner)
 		return
 	}
 	s.cluster.HasPrivate = true
-	if first, ok := s.numbers[spec.Continues]; ok && s.specs[first].Private != nil {
+	if first, ok := s.numbers[spec.Continues]; ok && !s.isForgotten(first) && s.specs[first].Private != nil {
 		j.Access.Readers, j.Access.Opens = s.jobs.At(first).Access.Readers, s.jobs.At(first).Access.Opens
 	} else if days := s.cluster.Policy.Private; days > 0 && j.Of == 0 {
 		j.Access.Opens = s.cluster.Now + task.Millis(days)*charter.Day

@@ -125,6 +125,11 @@ func caseOf(v *state.State, n task.JobNumber, scope protocol.Scope) protocol.Cas
 	return c
 }
 
+// Resumable reports whether a job was cancelled for a reason other than wrong results.
+func Resumable(v *state.State, j *state.Job, spec *task.JobSpec) bool {
+	return j.State == state.JobCancelled && !sampleView(v, j, spec).Is(protocol.SampleRefuted)
+}
+
 // sampleView summarizes the certificates of a job's levels.
 func sampleView(v *state.State, j *state.Job, spec *task.JobSpec) *protocol.SampleView {
 	if !j.Sampled() || j.Of != 0 {

@@ -52,6 +52,8 @@ type Project struct {
 	Had       *Had // nil: the page does not say
 
 	NeedsClient bool // all its running jobs use native programs, which a tab cannot run
+	Restricted  bool // all its running jobs name their volunteers
+	MembersOnly bool // its cluster is for members, so no tab can join
 }
 
 // Had is a project's part of what was computed lately.

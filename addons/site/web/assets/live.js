@@ -7,12 +7,13 @@ const runs = /** @type {HTMLElement | null} */ (document.querySelector("[data-ru
 const sign = document.querySelector(".live");
 const group = (n) => String(n).replace(/\B(?=(\d{3})+$)/g, "\u202f");
 const growing = document.querySelectorAll("[data-grows]");
-let source, seen = false, drawn;
+const steadily = document.querySelector("[data-grows=steadily]"); // an owner's results, of which the feed says nothing
+let source, seen = false, drawn, heard = 0;
 
-// A chain's curve is drawn by the coordinator, so it is fetched again when a round has ended. What somebody works in stays.
-async function grow(rounds) {
-  if (!growing.length || rounds === undefined || rounds === drawn) return;
-  drawn = rounds;
+// The coordinator draws plots and tables, so they are fetched again at each step. What somebody works in stays.
+async function grow(step) {
+  if (!growing.length || step === drawn) return;
+  drawn = step;
   const answer = await fetch(location.href).catch(() => undefined);
   if (!answer?.ok) return;
   const page = new DOMParser().parseFromString(await answer.text(), "text/html");
@@ -49,7 +50,7 @@ function show(now) {
   }
   if (runs && seen && !now.running[runs]) location.reload(); // it has ended: there is more to show
   seen = runs in now.running;
-  grow(now.running[runs]?.levels[0].released);
+  if (seen) grow(steadily ? Math.floor(Date.now() / 10_000) : now.running[runs].levels[0].released);
 }
 
 // A page that nobody looks at does not listen: browsers have few connections to spare.
@@ -60,12 +61,14 @@ function listen() {
   source = new EventSource("/v1/live");
   source.onmessage = (event) => {
     const now = JSON.parse(event.data);
+    heard = Date.now();
     if (sign) sign.hidden = !now.leader;
     show(now);
   };
   source.onerror = () => {
-    if (sign) sign.hidden = true;
-    if (source.readyState === EventSource.CLOSED) setTimeout(listen, 60_000); // too many listen
+    const refused = source.readyState === EventSource.CLOSED; // too many listen
+    if (sign && (refused || Date.now() - heard > 3_000)) sign.hidden = true; // a cluster for members ends every stream soon
+    if (refused) setTimeout(listen, 60_000);
   };
 }
 /** @type {HTMLElement | null} */
