@@ -102,14 +102,17 @@ func joinNegative(args []string) (out []string) {
 }
 
 // shieldKeys puts a space before each public key that begins with "-", as one in 64 does, and would be taken for a
-// flag. It leaves alone the commands that pass arguments on to programs.
+// flag. It leaves alone the arguments that are passed on to programs.
 func shieldKeys(args []string) []string {
 	first := slices.IndexFunc(args, func(arg string) bool { return !strings.HasPrefix(arg, "-") })
-	if first < 0 || !slices.Contains([]string{"operator", "vouch", "coordinator"}, args[first]) {
+	if first < 0 || !slices.Contains([]string{"operator", "vouch", "coordinator", "job"}, args[first]) {
 		return args
 	}
 	out := slices.Clone(args)
 	for i, arg := range out {
+		if arg == "--" && args[first] == "job" {
+			break
+		}
 		if _, err := task.ParseKey(arg); err == nil && arg[0] == '-' {
 			out[i] = " " + arg
 		}

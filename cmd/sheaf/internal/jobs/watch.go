@@ -43,7 +43,7 @@ func watch(a *app, s *cli.Session, id task.JobID) error {
 		showJob(a, *j, nil)
 		showTaskErrors(a, *j, kinds, s.Servers())
 	}
-	if publisher.Done.Is(j.State) && !j.Forgotten() {
+	if publisher.Done.Is(j.State) && !j.Forgotten() && !j.Withheld() {
 		showNextSteps(a, s, id)
 	}
 	return outcome
