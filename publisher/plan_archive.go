@@ -109,7 +109,7 @@ func (pl *planner) archive(ctx context.Context, inputs []InputFile, keep int64, 
 	var a archiveReader
 	var entries []inputarchive.File
 	size := int64(0)
-	for _, in := range inputs {
+	for _, in := range sortedByPath(slices.Clone(inputs)) {
 		file, local, err := openLocal(pl.local(in.File))
 		if err != nil {
 			return hashed{}, pl.fileError("inputs", in.File, err)
