@@ -286,12 +286,15 @@ void read_line(Model &model, const std::string &line, Request &r)
 	require(line.size() <= longest_line, "the line is longer than 16 MiB");
 	require(is_shallow(line), "the line is nested too deeply");
 	json parsed = json::parse_no_throw(line);
-	require(!parsed.is_discarded(), "the line is not valid JSON in UTF-8");
+	require(!parsed.is_discarded(), "the line is not valid JSON in UTF-8, which has no NaN and no unpaired surrogate");
 	Fields request(parsed, "the line");
 	r.custom_id = request.need("custom_id");
 	require(r.custom_id.is_string(), "custom_id must be a string");
 	require(request.text("method", "POST") == "POST", "method must be POST");
 	std::string url = request.text("url");
+	if (url.rfind("/v1/", 0) != 0) { // Azure's files have no version
+		url.insert(0, "/v1");
+	}
 	Fields body(request.need("body"), "body");
 	request.refuse_others();
 	r.model = body.text("model", "");

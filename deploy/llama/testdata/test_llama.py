@@ -160,7 +160,8 @@ class Answers(unittest.TestCase):
             "JSON in UTF-8": chat("w", "Hello", temperature=math.nan),
             "only text": chat("g", [{"type": "image_url"}]),
         }
-        *errors, good = run("smol", [*bad.values(), chat("h", "Hello", max_tokens=1)])
+        from_azure = chat("h", "Hello", max_tokens=1).replace("/v1/", "/")
+        *errors, good = run("smol", [*bad.values(), from_azure])
         for want, answer in zip(bad, errors, strict=True):
             self.assertIn(want, answer["error"]["message"])
         self.assertEqual([answer["custom_id"] for answer in errors], [None, None, *"abcdefstuvwg"])
