@@ -182,7 +182,7 @@ func (s *Server) OnBehalf(r *http.Request, account task.Key, purpose protocol.Pu
 }
 
 // ErrMembersOnly is the refusal for everyone else in such a cluster.
-var ErrMembersOnly = protocol.Refuse(protocol.CodeNotAllowed, "this cluster is for members only; ask its operator for an invitation, and use that link as the cluster's address")
+var ErrMembersOnly = protocol.Refuse(protocol.CodeNotAllowed, "this cluster is for members only, and this account is not one, or no longer; ask its operator for an invitation, and use that link as the cluster's address")
 
 // admits reports whether the sender may use the cluster, or is asking for something that has its own check.
 func (s *Server) admits(e *protocol.Envelope) (ok bool) {
