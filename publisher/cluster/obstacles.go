@@ -52,7 +52,7 @@ func (o *Obstacles) Check(ctx context.Context, j protocol.JobView) (notes []stri
 		}
 	}
 	for _, e := range o.NewOverruns(ctx, j) {
-		notes = append(notes, "Volunteers report that attempts are ending at a limit; sheaf job show has the unchecked log. "+e.Advice)
+		notes = append(notes, "Volunteers report that attempts are ending without a result; sheaf job show has the unchecked log. "+e.Advice)
 	}
 	idle := j.Progress.Attempts == j.Progress.Returned
 	if stalled && (idle || j.Helps != "") && j.WaitsFor != o.reason {

@@ -116,7 +116,7 @@ func (p *project) findVersion(ctx context.Context) error {
 	case p.App == "" && len(apps) == 1:
 		p.App = apps[0]
 	case !slices.Contains(apps, p.App):
-		return fmt.Errorf("%s contains the applications %s; choose one with --app", p.Dir, strings.Join(apps, ", "))
+		return fmt.Errorf("%s contains the applications %s; give one of those names with --app", p.Dir, strings.Join(apps, ", "))
 	}
 	specs, err := readPlanClasses(ctx, p.Dir)
 	if err != nil {

@@ -52,7 +52,7 @@ func showTaskErrors(a *app, j protocol.JobView, kinds []cluster.Failure, servers
 // showOverruns prints the limits that stop the attempts of a running job.
 func showOverruns(a *app, kinds []cluster.Failure) {
 	for _, e := range kinds {
-		a.Say("\nVolunteers report that attempts are ending at a limit, in at least:")
+		a.Say("\nVolunteers report that attempts are ending without a result, in at least:")
 		showFailure(a, e, false)
 		showPlaceholders(a, e.Again)
 	}

@@ -67,7 +67,7 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 	}
 	report.Overruns, err = s.Overruns(a.Context, j)
 	if err != nil {
-		a.Warn("could not check whether attempts are ending at a limit: %v", err)
+		a.Warn("could not check whether attempts are ending without a result: %v", err)
 	}
 	if j.Chain != nil {
 		a.Print(report)
