@@ -39,13 +39,10 @@ func (f *JobFile) splitInputs(others int) (listed, packed []InputFile) {
 			listed = append(listed, in)
 		}
 	}
-	return listed, sortedByPath(packed)
+	return listed, packed
 }
 
-func sortedByPath(files []InputFile) []InputFile {
-	slices.SortFunc(files, func(a, b InputFile) int { return strings.Compare(a.Path, b.Path) })
-	return files
-}
+func byPath(a, b InputFile) int { return strings.Compare(a.Path, b.Path) }
 
 // planTaskInputs adds the inputs of level 0, and returns the path of their archive if they need one.
 func (pl *planner) planTaskInputs(ctx context.Context, p *Plan, count counter) (archive string, err error) {
@@ -109,7 +106,7 @@ func (pl *planner) archive(ctx context.Context, inputs []InputFile, keep int64, 
 	var a archiveReader
 	var entries []inputarchive.File
 	size := int64(0)
-	for _, in := range sortedByPath(slices.Clone(inputs)) {
+	for _, in := range slices.SortedFunc(slices.Values(inputs), byPath) {
 		file, local, err := openLocal(pl.local(in.File))
 		if err != nil {
 			return hashed{}, pl.fileError("inputs", in.File, err)

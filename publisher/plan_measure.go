@@ -72,9 +72,6 @@ func (c cost) size(items uint64, limits task.Limits) uint64 {
 // measure tries a task with one item, and then larger ones, until their difference shows what an item costs. The cost is
 // zero if the first trial fails. WebAssembly's work is counted in instructions, so all machines arrive at the same cost.
 func (pl *planner) measure(ctx context.Context, p *Plan, most uint64, sample sampler) (cost, error) {
-	if pl.try == nil {
-		return cost{}, nil
-	}
 	if tell := pl.Environments.Progress; tell != nil {
 		tell("Measuring the program on samples of "+pl.whole.name, 0, 0)
 	}
@@ -107,7 +104,7 @@ func (pl *planner) trySample(ctx context.Context, p *Plan, sample sampler, n uin
 	in, err := sample(&trial, n)
 	spec := &trial.Spec
 	spec.Inputs, spec.Split = append(slices.Clip(spec.Inputs), in), task.Split{Kind: task.SplitRange, Range: task.Range{To: 1, Step: 1}}
-	if err != nil || spec.Validate() != nil { // the job's own validation says why
+	if err != nil || pl.try == nil || spec.Validate() != nil { // the job's own validation reports a bad specification
 		return Trial{Lost: true}, err
 	}
 	return pl.try(ctx, &trial)

@@ -62,11 +62,11 @@ func (r *yamlReader) whole(n *yaml.Node, f *JobFile) SplitFile {
 		r.Fail(n, "split: the directory %s cannot be used: %v", clip(name), err)
 	}
 	r.doubtAll(n, notes)
-	byText := sortedByPath(files)
-	f.whole.files = slices.SortedFunc(slices.Values(byText), func(a, b InputFile) int {
+	slices.SortFunc(files, func(a, b InputFile) int {
 		return slices.Compare(strings.Split(a.Path, "/"), strings.Split(b.Path, "/"))
 	})
-	if !slices.Equal(f.whole.files, byText) {
+	f.whole.files = files
+	if !slices.IsSortedFunc(files, byPath) {
 		r.Doubt(n, "split: these paths sort differently as text; to keep the rows in order, sort them one directory at a time, as Python does with Path objects")
 	}
 	return SplitFile{Kind: task.SplitRange, Range: task.Range{To: 1, Step: 1}}

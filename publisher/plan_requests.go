@@ -45,9 +45,6 @@ func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) erro
 	if err := pl.models.CheckRequests(lines.body(ctx)); err != nil {
 		return pl.fileError("program", pl.whole.name, err)
 	}
-	if pl.try == nil {
-		return nil
-	}
 	if tell := pl.Environments.Progress; tell != nil {
 		tell("Loading the model", 0, 0)
 	}
