@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
+	"github.com/sheafgrid/sheaf/internal/pace/stall"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
@@ -34,7 +35,7 @@ type file struct {
 
 // ask returns what the hub says of a model.
 func (s *Store) ask(ctx context.Context, ref Ref) (rev revision, err error) {
-	err = s.get(ctx, "/api/models/"+ref.Name+"/revision/"+url.PathEscape(ref.Revision)+"?blobs=true", func(int) {}, func(body io.Reader) error {
+	err = s.get(ctx, "/api/models/"+ref.Name+"/revision/"+url.PathEscape(ref.Revision)+"?blobs=true", func(body io.Reader) error {
 		text, err := fsutil.ReadAll(body, "the hub's answer", maxListing)
 		if err == nil {
 			rev, err = decodeRevision(text)
@@ -81,8 +82,8 @@ func (s *Store) download(ctx context.Context, ref Ref, commit string, f file, lo
 		}
 	}
 	address := url.URL{Path: "/" + ref.Name + "/resolve/" + commit + "/" + f.Name}
-	err = s.get(ctx, address.EscapedPath(), progress, func(body io.Reader) error {
-		size, digest, err := hashing.Read(io.TeeReader(io.LimitReader(body, f.Size+1), part))
+	err = s.get(ctx, address.EscapedPath(), func(body io.Reader) error {
+		size, digest, err := hashing.Read(io.TeeReader(io.LimitReader(body, f.Size+1), io.MultiWriter(part, counter(progress))))
 		if err == nil && (size != f.Size || f.LFS.SHA256 != "" && f.LFS.SHA256 != digest.String()) {
 			return errors.New("it does not match the size or the checksum that the hub lists; try again")
 		}
@@ -95,14 +96,12 @@ func (s *Store) download(ctx context.Context, ref Ref, commit string, f file, lo
 }
 
 // get requests a path of the hub, and gives up if the answer stalls. The token does not follow redirects to other domains.
-func (s *Store) get(ctx context.Context, path string, progress func(n int), read func(io.Reader) error) error {
+func (s *Store) get(ctx context.Context, path string, read func(io.Reader) error) error {
 	if s.Offline {
 		return errors.New("it is not in the cache, and HF_HUB_OFFLINE is set; unset that variable")
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	watchdog := time.AfterFunc(stallTimeout, func() { cancel(errors.New("the hub stopped responding; try again")) })
-	defer watchdog.Stop()
+	ctx, watchdog, stop := stall.Watch(ctx, stallTimeout)
+	defer stop()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.Endpoint+path, nil)
 	if err != nil {
 		return errors.New("HF_ENDPOINT is not a valid URL")
@@ -117,7 +116,7 @@ func (s *Store) get(ctx context.Context, path string, progress func(n int), read
 	defer response.Body.Close()
 	switch response.StatusCode {
 	case http.StatusOK:
-		return read(io.TeeReader(response.Body, counter(func(n int) { watchdog.Reset(stallTimeout); progress(n) })))
+		return read(watchdog.Reader(response.Body))
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound: // the hub does not reveal private names
 		return errors.New("the hub does not have it, or you have no access; check the full name (OWNER/NAME) and the revision. " +
 			"For a gated or private model, accept its terms and set HF_TOKEN")

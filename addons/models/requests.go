@@ -92,16 +92,15 @@ func chooseGGUF(all []file, pattern string) ([]file, error) {
 
 // CheckRequests refuses requests that share a custom_id. Other mistakes are left to the tasks, which answer with an error line.
 func CheckRequests(r io.Reader) error {
-	lines, seen := bufio.NewScanner(r), map[[16]byte]uint32{}
+	lines, seen := bufio.NewScanner(r), map[task.Digest]int{}
 	lines.Buffer(nil, indexing.MaxLineRange)
-	for n := uint32(1); lines.Scan(); n++ {
+	for n := 1; lines.Scan(); n++ {
 		var request map[string]json.RawMessage
 		var id *string
 		if json.Unmarshal(lines.Bytes(), &request) != nil || json.Unmarshal(request["custom_id"], &id) != nil || id == nil {
 			continue
 		}
-		digest := task.Sum([]byte(*id))
-		sum := [16]byte(digest[:]) // about 40 bytes of memory for each request
+		sum := task.Sum([]byte(*id)) // an id may be long
 		if first := seen[sum]; first > 0 {
 			return fmt.Errorf("lines %d and %d both have the custom_id %q; give each request its own", first, n, software.Clip(*id))
 		}

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/pace/stall"
 	"github.com/sheafgrid/sheaf/internal/remote/http"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -81,14 +82,14 @@ func (r *Remote) Post(ctx context.Context, path string, body []byte, limit int64
 
 func (r *Remote) exchange(ctx context.Context, method, path string, body []byte, limit int64, key ed25519.PrivateKey) (b []byte, err error) {
 	err = r.try(ctx, func(ctx context.Context, at protocol.Address) error {
-		ctx, dog, stop := watch(ctx, stallTimeout)
+		ctx, dog, stop := stall.Watch(ctx, stallTimeout)
 		defer stop()
 		resp, err := r.ask(ctx, at, method, path, body, nil, key, http.StatusOK)
 		if err != nil {
 			return err
 		}
 		defer drain(resp.Body)
-		b, err = io.ReadAll(io.LimitReader(dog.reader(resp.Body), limit+1))
+		b, err = io.ReadAll(io.LimitReader(dog.Reader(resp.Body), limit+1))
 		switch {
 		case err != nil:
 			return unreachable(at.Base, err)
@@ -319,8 +320,6 @@ type NotYetError struct {
 
 func (e *NotYetError) Error() string { return e.text }
 func (*NotYetError) Unwrap() []error { return []error{ErrNotYet, ErrUnreachable} }
-
-var errStalled = errors.New("the transfer stalled") // a transfer that stood still
 
 var errTooWide = errors.New("the request was rejected as too large") // something on the way takes no request of that size
 

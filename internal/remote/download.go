@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/url"
 
+	"github.com/sheafgrid/sheaf/internal/pace/stall"
 	"github.com/sheafgrid/sheaf/internal/remote/http"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -75,7 +76,7 @@ func (u *upload) direct(ctx context.Context, target string) bool {
 		return false
 	}
 	defer content.Close()
-	sending, dog, stop := watch(ctx, stallTimeout)
+	sending, dog, stop := stall.Watch(ctx, stallTimeout)
 	defer stop()
 	body := &plainReader{r: content, left: u.size, dog: dog, settle: settleTimeout}
 	req, err := http.NewRequestWithContext(sending, http.MethodPut, target, body)
@@ -92,7 +93,7 @@ func (u *upload) direct(ctx context.Context, target string) bool {
 }
 
 func (u *upload) sent(ctx context.Context) bool {
-	ctx, _, stop := watch(ctx, u.settleTime())
+	ctx, _, stop := stall.Watch(ctx, u.settleTime())
 	defer stop()
 	resp, err := u.announce(ctx, "0", protocol.DirectSent)
 	if err != nil {

@@ -193,39 +193,3 @@ const (
 	stallTimeout  = 45 * time.Second
 	settleTimeout = 2 * time.Minute // an upload is stored on a majority before it is answered
 )
-
-// watchdog ends a context when nobody has reset it for a while.
-type watchdog struct {
-	ctx context.Context
-	*time.Timer
-	limit time.Duration
-}
-
-// watch returns a context that ends with errStalled unless the watchdog is reset often enough; stop must be called.
-func watch(ctx context.Context, limit time.Duration) (_ context.Context, w *watchdog, stop func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	w = &watchdog{ctx, time.AfterFunc(limit, func() { cancel(errStalled) }), limit}
-	return ctx, w, func() {
-		w.Stop()
-		cancel(nil)
-	}
-}
-
-// reader resets the watchdog whenever something is read, and says why reading failed.
-func (w *watchdog) reader(r io.Reader) io.Reader { return watchedReader{r, w} }
-
-type watchedReader struct {
-	r   io.Reader
-	dog *watchdog
-}
-
-func (r watchedReader) Read(b []byte) (int, error) {
-	n, err := r.r.Read(b)
-	if n > 0 {
-		r.dog.Reset(r.dog.limit)
-	}
-	if cause := context.Cause(r.dog.ctx); cause != nil && err != nil && err != io.EOF {
-		err = cause
-	}
-	return n, err
-}

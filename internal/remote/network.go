@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace/stall"
 	"github.com/sheafgrid/sheaf/internal/remote/proxy"
 	"github.com/sheafgrid/sheaf/protocol"
 )
@@ -149,7 +150,7 @@ func plain(err error) string {
 	switch {
 	case errors.Is(err, errSilent):
 		return errSilent.Error()
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, errStalled):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, stall.Err):
 		return "timed out"
 	case errors.As(err, &dns) && dns.IsNotFound:
 		return "no such host"

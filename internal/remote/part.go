@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace/stall"
 	"github.com/sheafgrid/sheaf/internal/remote/http"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -61,7 +62,7 @@ func (t *Transfer) newRequest(s *source, p *part) *request {
 }
 
 func (q *request) run(ctx context.Context) {
-	ctx, dog, stop := watch(ctx, stallTimeout)
+	ctx, dog, stop := stall.Watch(ctx, stallTimeout)
 	defer stop()
 	resp, err := q.open(ctx)
 	if err != nil {
@@ -69,7 +70,7 @@ func (q *request) run(ctx context.Context) {
 		return
 	}
 	defer resp.Body.Close()
-	q.err = q.read(resp, dog.reader(countedReader{resp.Body, &q.received}))
+	q.err = q.read(resp, dog.Reader(countedReader{resp.Body, &q.received}))
 }
 
 // open returns a response whose body begins at q.offset, and sets q.size. It asks for a Range of the whole blob if the

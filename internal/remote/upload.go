@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/pace/stall"
 	"github.com/sheafgrid/sheaf/internal/remote/http"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -167,7 +168,7 @@ func (u *upload) announce(ctx context.Context, offset, direct string) (*http.Res
 }
 
 func (u *upload) where(ctx context.Context) (at int64, elsewhere string, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, stallTimeout, errStalled)
+	ctx, cancel := context.WithTimeoutCause(ctx, stallTimeout, stall.Err)
 	defer cancel()
 	resp, err := u.announce(ctx, protocol.OffsetUnknown, protocol.DirectWanted)
 	if err != nil {
@@ -193,7 +194,7 @@ func (u *upload) settleTime() time.Duration {
 }
 
 func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (whole bool, err error) {
-	ctx, dog, stop := watch(ctx, stallTimeout)
+	ctx, dog, stop := stall.Watch(ctx, stallTimeout)
 	defer stop()
 	settle := u.settleTime()
 	plain := &plainReader{r: io.LimitReader(content, left), left: left, dog: dog, settle: settle, moved: u.meter(at)}
@@ -230,7 +231,7 @@ func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (w
 	defer drain(resp.Body)
 	switch {
 	case resp.Header.Get(protocol.HeaderAlive) != "":
-		return true, u.outcome(dog.reader(resp.Body))
+		return true, u.outcome(dog.Reader(resp.Body))
 	case resp.StatusCode == http.StatusAccepted && at+left < u.size && resp.Header.Get(protocol.HeaderOffset) == strconv.FormatInt(at+left, 10):
 		return false, nil
 	case resp.StatusCode == http.StatusAccepted:
@@ -281,7 +282,7 @@ func (u *upload) outcome(body io.Reader) error {
 type plainReader struct {
 	r      io.Reader
 	left   int64
-	dog    *watchdog
+	dog    *stall.Watchdog
 	settle time.Duration   // for which the coordinator may be silent after the last byte
 	moved  func(bytes int) // is told of each read; may be nil
 	failed error

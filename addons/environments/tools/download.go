@@ -16,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
+	"github.com/sheafgrid/sheaf/internal/pace/stall"
 )
 
 const (
@@ -81,10 +82,8 @@ func (b *Box) Fetch(ctx context.Context, project index.Python, p lock.Package) (
 }
 
 func (b *Box) get(ctx context.Context, client *http.Client, p lock.Package) (lock.Package, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	watchdog := time.AfterFunc(stallTimeout, func() { cancel(errors.New("the server stopped responding")) })
-	defer watchdog.Stop()
+	ctx, watchdog, stop := stall.Watch(ctx, stallTimeout)
+	defer stop()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, p.Location, nil)
 	if err != nil {
 		return p, errors.New("the URL is malformed; percent-encode any special characters in it")
@@ -96,7 +95,7 @@ func (b *Box) get(ctx context.Context, client *http.Client, p lock.Package) (loc
 	defer response.Body.Close()
 	switch response.StatusCode {
 	case http.StatusOK:
-		return b.Store(p, watchedReader{response.Body, watchdog})
+		return b.Store(p, networkReader{watchdog.Reader(response.Body)})
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return p, ErrLogin
 	case http.StatusNotFound, http.StatusGone:
@@ -109,14 +108,10 @@ func connectionError(err error) error {
 	return fmt.Errorf("%s; %w", index.Redact(err.Error()), cmp.Or(diagnose(err.Error()), ErrNetwork))
 }
 
-// watchedReader restarts a timer whenever a download makes progress.
-type watchedReader struct {
-	body     io.Reader
-	watchdog *time.Timer
-}
+// networkReader marks its errors as those of the connection, rather than the disk.
+type networkReader struct{ body io.Reader }
 
-func (r watchedReader) Read(p []byte) (int, error) {
-	r.watchdog.Reset(stallTimeout)
+func (r networkReader) Read(p []byte) (int, error) {
 	n, err := r.body.Read(p)
 	if err != nil && err != io.EOF {
 		err = connectionError(err)
