@@ -16,7 +16,7 @@ import (
 const overrunsEvery = 5 * time.Second
 
 // Overruns describes the undecided tasks of a running job or chain whose attempts a limit has stopped, by the unchecked
-// word of their hosts. Once the job is blocked, it also describes attempts that failed for other reasons. It counts only recent ones, and returns nothing unless the client's account is the publisher.
+// word of their hosts. Once the job lacks machines, it also describes attempts that failed for other reasons. It counts only recent ones, and returns nothing unless the client's account is the publisher.
 func (c *Client) Overruns(ctx context.Context, j protocol.JobView) (kinds []Failure, err error) {
 	if j.Chain != nil {
 		j = c.CurrentJob(ctx, j)
@@ -43,8 +43,8 @@ func (c *Client) Overruns(ctx context.Context, j protocol.JobView) (kinds []Fail
 	for i, e := range kinds {
 		limit := overrun.Find(spec.LimitsOf(level), spec.MeterOf(level), e.Exit, e.message())
 		switch {
-		case limit.Advice(level > 0) == "" && j.Blocked != "":
-			kinds[i].Advice = "No volunteer is left to try these tasks. If the log shows a fault in the program, cancel the job, and submit a corrected one."
+		case limit.Advice(level > 0) == "" && j.Blocked == "no-machines":
+			kinds[i].Advice = "No volunteer who could try these tasks again is online. If the log shows a fault in the program, cancel the job, and submit a corrected one."
 		case limit.Setting == "":
 			kinds[i].Advice = limit.Advice(level > 0)
 		case level > 0 || j.PartOf != nil: // job retry does not apply
