@@ -61,7 +61,7 @@ try {
 
   const page = await open({}); // with the policy in force
   page.on("console", (m) => m.type() === "error" && check(false, `the browser complains: ${m.text()}`));
-  for (const path of Object.keys(paths)) await page.goto(url + path);
+  for (const path of Object.keys(paths).filter((p) => p !== "/nowhere")) await page.goto(url + path); // a 404 is such a complaint
   for (const path of ["/", `/jobs/${runs}`]) {
     await page.goto(url + path);
     const values = () => page.locator("[data-live]").allTextContents();

@@ -17,6 +17,7 @@ async function grow(step) {
   const answer = await fetch(location.href).catch(() => undefined);
   if (!answer?.ok) return;
   const page = new DOMParser().parseFromString(await answer.text(), "text/html");
+  if (steadily && !page.querySelector("[data-grows]")) location.reload(); // the whole sweep has ended
   for (const part of growing) {
     const newer = page.getElementById(part.id);
     if (newer && !part.querySelector(":focus, details[open]")) part.replaceChildren(...newer.childNodes);
@@ -50,7 +51,8 @@ function show(now) {
   }
   if (runs && seen && !now.running[runs]) location.reload(); // it has ended: there is more to show
   seen = runs in now.running;
-  if (seen) grow(steadily ? Math.floor(Date.now() / 10_000) : now.running[runs].levels[0].released);
+  if (steadily) grow(Math.floor(Date.now() / 10_000));
+  else if (seen) grow(now.running[runs].levels[0].released);
 }
 
 // A page that nobody looks at does not listen: browsers have few connections to spare.
