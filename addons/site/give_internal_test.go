@@ -45,7 +45,7 @@ func TestLinksOutlastTheListOfProjects(t *testing.T) {
 
 func TestProjectsThatAVisitorCanHelpComeFirst(t *testing.T) {
 	guest := protocol.ProjectView{Class: charter.Guest}
-	for want, p := range []web.Project{{Running: 1}, {Running: 1, NeedsClient: true}, {Running: 9, ProjectView: guest}, {}} {
+	for want, p := range []web.Project{{Running: 1}, {Running: 1, NeedsClient: true}, {Running: 9, ProjectView: guest}, {Ended: 1}, {}} {
 		if got := rank(p); got != want {
 			t.Errorf("%+v has the rank %d, want %d", p, got, want)
 		}

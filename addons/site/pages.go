@@ -129,6 +129,8 @@ func listProjects(v *state.State, most int) (all []web.Project, more int) {
 // rank orders projects. Anybody can be a guest, so a guest's project never displaces a busy one that was vouched for.
 func rank(p web.Project) int {
 	switch {
+	case p.Running+p.Ended == 0:
+		return 4
 	case p.Running == 0 || p.Restricted:
 		return 3
 	case p.Class == charter.Guest:
