@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import { gunzipSync } from "node:zlib";
 import { chromium, firefox } from "playwright-core";
 
 export const root = resolve(import.meta.dirname, "../..");
@@ -195,8 +196,13 @@ export class Lab {
       asked.pipe(request(asked.url, { method: asked.method, headers: asked.headers }, async (got) => {
         if (asked.url.endsWith("/live")) return got.pipe(answer.writeHead(got.statusCode, got.headers));
         let body = Buffer.concat(await got.toArray());
-        if (asked.url.endsWith(".js") && body.length > 0) got.headers["content-length"] = (body = Buffer.from(change(asked.url, String(body)))).length;
         entry.bytes = body.length + got.rawHeaders.join(": ").length;
+        if (asked.url.endsWith(".js") && body.length > 0) {
+          body = Buffer.from(change(asked.url, String(got.headers["content-encoding"] === "gzip" ? gunzipSync(body) : body)));
+          delete got.headers["content-encoding"];
+          delete got.headers["transfer-encoding"];
+          got.headers["content-length"] = body.length;
+        }
         answer.writeHead(got.statusCode, got.headers).end(body);
       }).on("error", () => answer.destroy()));
     });

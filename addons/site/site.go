@@ -99,9 +99,9 @@ func (s *Site) Routes() answer.Routes {
 		"GET " + protocol.PicturePath("{project}"): s.Forward.Local(s.servePicture),
 		"GET " + protocol.PathLogo:                 s.Forward.Local(s.serveLogo),
 
-		"GET " + tab.Path + "{version}/{name}": s.serveTab,
+		"GET " + tab.Path + "{version}/{name}": compressed(s.serveTab),
 		"GET " + download.Path + "{name}":      s.serveDownload,
-		"GET /assets/":                         answer.Always(assets.ServeHTTP),
+		"GET /assets/":                         compressed(answer.Always(assets.ServeHTTP)),
 	}
 }
 
