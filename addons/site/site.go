@@ -157,6 +157,7 @@ func (s *Site) top(w http.ResponseWriter, here string) web.Top {
 	top.Problems = health.Public(s.Members.Monitor.Health()).Problems
 	top.Cluster.Cluster = s.Views.Cluster // which a node knows before its state does
 	s.Node.View(func(v *state.State) { top.Profile = v.Cluster().Profile.Public() })
+	top.URL = s.URL // for a node that is still joining; the list is newer if the certificate has changed
 	for _, m := range top.Cluster.Members {
 		if m.Node == top.Cluster.Node {
 			top.URL = m.URL

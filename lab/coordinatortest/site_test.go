@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/site/download"
@@ -131,4 +132,25 @@ func TestSiteInABrowser(t *testing.T) {
 		case <-time.After(300 * time.Millisecond):
 		}
 	}
+}
+
+// A node that is still joining is missing from the list of coordinators, but its pages need its address.
+func TestAJoiningNodeShowsItsAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.NewOn(t, 1, coordinatortest.NewNetwork(1))
+		defer c.Stop()
+		c.Net.Hold("/internal/v1/blobs") // it cannot vote until it has copied them
+		joined := make(chan struct{})
+		go func() { c.Add(""); close(joined) }()
+		time.Sleep(10 * time.Second)
+		var view protocol.ClusterView
+		c.GetJSON(protocol.PathCluster, &view)
+		if len(view.Members) != 1 {
+			t.Errorf("the new node is already listed: %v", view.Members)
+		}
+		joiner, invitation := c.Newest(), protocol.PathJoin+strings.Repeat("A", 26)
+		reads(t, c, joiner, invitation, "You are invited", joiner.URL+invitation)
+		c.Net.Hold("")
+		<-joined
+	})
 }
