@@ -1,0 +1,109 @@
+package gateway_test
+
+import (
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
+	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// marker is the name, argument and input of the jobs in these tests.
+const marker = "zqmarker"
+
+var parameter = regexp.MustCompile(`\{[^}]*\}`)
+
+// everyPath returns the method and path of each route, with parameters that would lead to a file that holds the marker.
+// It fails if a route has a parameter that it does not know.
+func everyPath(t *testing.T) (requests []string) {
+	digest := task.Sum([]byte(marker)).String()
+	values := map[string][]string{
+		"{$}": {""}, "{terms}": {"0"}, "{digest}": {digest}, "{offset}": {"0"}, "{length}": {"8"}, "{name}": {digest},
+		"{file}": {"tables.xml", "user.gz", "team.gz", "host.gz"},
+	}
+	for todo := gateway.Patterns(); len(todo) > 0; todo = todo[1:] {
+		name := parameter.FindString(todo[0])
+		if name == "" {
+			requests = append(requests, todo[0])
+		} else if values[name] == nil {
+			t.Fatalf("%s has the new parameter %s; give it values that could lead to a private job", todo[0], name)
+		}
+		for _, value := range values[name] {
+			todo = append(todo, strings.Replace(todo[0], name, value, 1))
+		}
+	}
+	return requests
+}
+
+// askEverywhere sends a request with an account's key to every route, and returns those whose answer matches.
+func (p project) askEverywhere(key string, matches func(status int, body string) bool) (found []string) {
+	keys := fields("auth", key, "account_key", key, "authenticator", key)
+	for _, request := range everyPath(p.t) {
+		method, path, _ := strings.Cut(request, " ")
+		var form url.Values
+		if method == http.MethodPost {
+			form = keys
+		}
+		if matches(p.fetch(path+"?"+keys.Encode(), form)) {
+			found = append(found, request)
+		}
+	}
+	return found
+}
+
+func (p project) waitForVersion4() {
+	p.WaitFor("version 4", func() (raised bool) {
+		p.Leader().State(func(st *state.State) { raised = st.Version() >= 4 })
+		return raised
+	})
+}
+
+// submitMarked uploads the marker to a path, and submits a job that reads it.
+func (p project) submitMarked(path string, privacy *task.Privacy) {
+	if err := p.publisher.Upload(path, []byte(marker)); err != nil {
+		p.t.Fatal(err)
+	}
+	spec := p.spec(1, 1)
+	spec.Name, spec.Args, spec.Private = marker, []string{marker}, privacy
+	spec.Inputs = []task.Input{{Path: "input", Blob: task.Sum([]byte(marker)), Size: int64(len(marker))}}
+	p.publisher.Submit(spec)
+}
+
+func TestNoRouteShowsAPrivateJob(t *testing.T) {
+	withProject(t, 1, func(p project) {
+		p.waitForVersion4()
+		c := p.client("ada")
+		hasMarker := func(_ int, body string) bool { return strings.Contains(body, marker) }
+		if err := p.publisher.Upload(protocol.PathPrivateBlobs, p.module); err != nil {
+			p.t.Fatal(err)
+		}
+		p.submitMarked(protocol.PathPrivateBlobs, &task.Privacy{Salt: task.Digest{1}})
+		p.wantIn(p.contact(c), "not <workunit>", "not "+marker)
+		if found := p.askEverywhere(c.Authenticator, hasMarker); found != nil {
+			p.t.Errorf("these routes show the private job: %q", found)
+		}
+
+		p.submitMarked(protocol.PathBlobs, nil)
+		p.wantIn(p.contact(c), "<workunit>")
+		if p.askEverywhere(c.Authenticator, hasMarker) == nil {
+			p.t.Error("no route shows the public job either, so this test proves nothing")
+		}
+	})
+}
+
+func TestAClusterForMembersClosesEveryRoute(t *testing.T) {
+	withProject(t, 1, func(p project) {
+		p.waitForVersion4()
+		c := p.client("ada")
+		p.submitMarked(protocol.PathBlobs, nil)
+		p.operator.Do(protocol.PurposeSetAccess, protocol.SetAccess{MembersOnly: new(true)})
+		if found := p.askEverywhere(c.Authenticator, func(status int, _ string) bool { return status != http.StatusForbidden }); found != nil {
+			p.t.Errorf("these routes are still open: %q", found)
+		}
+	})
+}
