@@ -45,6 +45,25 @@ func (s *State) MayRead(n task.JobNumber, reader task.Key) bool {
 	return !reader.IsZero() && (s.Registry.MayReferee(reader, j.Account) || slices.Contains(j.Access.Readers, reader) || s.cluster.Role(reader) >= protocol.RoleModerator)
 }
 
+// refuseSequel rejects a job that would be more or less public than the sweep that it continues. Once a sweep is published,
+// the salt tells a retry of one of its jobs from a new job that was meant to be private.
+func (s *State) refuseSequel(spec *task.JobSpec) *Refusal {
+	first, ok := s.JobByID(spec.Continues)
+	hasSameSalt := func(n task.JobNumber) bool {
+		return !s.Forgotten(n) && s.Work.specs[n].Private != nil && s.Work.specs[n].Private.Salt == spec.Private.Salt
+	}
+	switch {
+	case !ok || s.Work.specs[first].Private == nil:
+	case s.Work.Hidden(first):
+		if spec.Private == nil {
+			return because(continuesPrivate, spec.Continues)
+		}
+	case spec.Private != nil && !s.Forgotten(first) && !slices.ContainsFunc(s.Archive.Sweep(spec.Continues), hasSameSalt):
+		return because(continuesPublished, spec.Continues)
+	}
+	return nil
+}
+
 // notePrivacy sets the access to a new job. A job that continues a private sweep has the same readers. A forgotten job's
 // readers may be out of date, so it passes on none.
 func (s *Work) notePrivacy(j *Job, spec *task.JobSpec) {

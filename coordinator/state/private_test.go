@@ -35,6 +35,27 @@ func TestThePolicyLimitsOnlyLaterPrivateJobs(t *testing.T) {
 	}
 }
 
+// A published sweep's later jobs are public at once. That suits a retry, but not a job that was meant to be private.
+func TestANewPrivateJobCannotContinueAPublishedSweep(t *testing.T) {
+	w := newWorld(t)
+	w.raise()
+	first, _ := w.s.Job(w.submitPrivate())
+	id := first.ID
+	sequel := func(salt byte) state.Command {
+		s := spec(2, 2)
+		s.Continues, s.Private = id, &task.Privacy{Salt: task.Digest{salt}}
+		return &state.SubmitJob{Request: w.request(publisher), Project: "science", Spec: protocol.EncodeSpec(s)}
+	}
+	w.must(sequel(2))
+	w.must(&state.ShareJob{Request: w.request(publisher), Share: protocol.Share{Job: id, Publish: true}})
+	w.refusedAs(protocol.CodeConflict, sequel(3))
+	for _, salt := range []byte{1, 2} {
+		if n, _ := w.s.JobByID(w.must(sequel(salt)).Job); !w.s.MayRead(n, task.Key{}) {
+			t.Errorf("a retry of the job with salt %d is hidden", salt)
+		}
+	}
+}
+
 func TestAnInvitationWorksOnceAndExpires(t *testing.T) {
 	w := newWorld(t)
 	w.raise()

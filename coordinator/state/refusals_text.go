@@ -112,6 +112,7 @@ const (
 	badInvitation
 	tooManyInvitations
 	memberIsHost
+	continuesPublished
 )
 
 // phrase identifies words that complete the text of a reason. These numbers are stored too.
@@ -262,6 +263,7 @@ var reasons = map[reason]struct {
 	badInvitation:         {protocol.CodeNotAllowed, "this invitation has expired, has been used, or was not copied completely; ask the cluster's operator for a new one"},
 	tooManyInvitations:    {protocol.CodeTooLarge, "%d invitations are open already; withdraw some, or wait until they expire"},
 	memberIsHost:          {protocol.CodeInvalid, "%s is the key of a machine; name its account instead"},
+	continuesPublished:    {protocol.CodeConflict, "job %s has been published, so a job that continues it would be public; submit this as a new job"},
 }
 
 var phrases = [...]string{

@@ -175,8 +175,8 @@ func (c *SubmitJob) apply(s *State) Answer {
 	if !spec.Continues.IsZero() && s.Archive.byID(spec.Continues).Project != project {
 		return refuse(noJobToContinue, c.Project, spec.Continues)
 	}
-	if first, ok := s.JobByID(spec.Continues); ok && spec.Private == nil && s.Work.Hidden(first) {
-		return refuse(continuesPrivate, spec.Continues)
+	if why := s.refuseSequel(spec); why != nil {
+		return refusal(why)
 	}
 	job, why := s.Work.newJob(id, s.Registry.accountOf[c.Request.Key], project, spec)
 	if why != nil {
