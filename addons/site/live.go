@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
@@ -20,7 +21,8 @@ const (
 
 // feed broadcasts server-sent events. One goroutine encodes each event once, and slow viewers skip events.
 type feed struct {
-	make func() []byte // returns the current event: the same bytes while nothing has changed
+	make    func() []byte // returns the current event: the same bytes while nothing has changed
+	oneEach func() bool   // reports whether viewers must be admitted again for each event; may be nil
 
 	mu      sync.Mutex
 	viewers int
@@ -120,15 +122,16 @@ func (f *feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Accel-Buffering", "no") // a reverse proxy must not buffer events
 	c := http.NewResponseController(w)
 	out := answer.Stream(w)
-	for {
+	for sent := false; ; {
 		event, next, ended := f.latest()
-		if ended {
+		if ended || sent && f.oneEach != nil && f.oneEach() {
 			return
 		}
 		if event != nil {
 			if _, err := out.Write(event); err != nil || c.Flush() != nil {
 				return
 			}
+			sent = true
 		}
 		select {
 		case <-next:
@@ -138,14 +141,9 @@ func (f *feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serveLive ends the stream soon in a cluster for members, so that the browser has to be admitted again.
-func (s *Site) serveLive(w http.ResponseWriter, r *http.Request) {
-	if s.Views.ClusterView().MembersOnly {
-		ctx, cancel := context.WithTimeout(r.Context(), liveEvery)
-		defer cancel()
-		r = r.WithContext(ctx)
-	}
-	s.live.ServeHTTP(w, r)
+func (s *Site) membersOnly() (only bool) {
+	s.Node.View(func(v *state.State) { only = v.Cluster().MembersOnly })
+	return only
 }
 
 func (s *Site) event() []byte {

@@ -55,6 +55,7 @@ func New(cfg Config) *Site {
 	s.tables.kept.Capacity, s.codes.issued.Capacity = tablesKept, maxCodes
 	s.summary.Reader, s.summary.Log = cfg.Views, cfg.Log
 	s.live = newFeed(s.event)
+	s.live.oneEach = s.membersOnly
 	return s
 }
 
@@ -88,7 +89,7 @@ func (s *Site) Routes() answer.Routes {
 		"POST /jobs/{job}/retry":                 s.form(s.retry),
 		"GET /health":                            s.serveHealth,
 
-		"GET " + protocol.PathLive:     answer.Always(s.serveLive),
+		"GET " + protocol.PathLive:     answer.Always(s.live.ServeHTTP),
 		"GET " + protocol.PathOverview: s.Forward.Local(answer.JSON(answer.Plain(s.summary.Overview))),
 		"GET " + protocol.PathPeople:   s.Forward.Fresh(answer.JSON(answer.Plain(func() any { return s.summary.Volunteers().PeopleView }))),
 		"GET " + protocol.PathDays:     s.Forward.Fresh(answer.JSON(func(r *http.Request) (any, error) { return s.summary.PastDays(r.Context()) })),

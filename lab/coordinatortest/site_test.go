@@ -154,3 +154,29 @@ func TestAJoiningNodeShowsItsAddress(t *testing.T) {
 		<-joined
 	})
 }
+
+func TestTheLiveFeedEndsWhenAClusterClosesToStrangers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 1)
+		defer c.Stop()
+		time.Sleep(5 * time.Second) // until the cluster has its version
+		viewer := httptest.NewRequestWithContext(t.Context(), "GET", protocol.PathLive, nil)
+		ended := make(chan struct{})
+		go func() { c.Leader().Handler().ServeHTTP(httptest.NewRecorder(), viewer); close(ended) }()
+		endsWithin := func(d time.Duration) bool {
+			select {
+			case <-ended:
+				return true
+			case <-time.After(d):
+				return false
+			}
+		}
+		if endsWithin(time.Minute) {
+			t.Fatal("the feed of a public cluster ended")
+		}
+		c.Operator().Do(protocol.PurposeSetAccess, protocol.SetAccess{MembersOnly: new(true)})
+		if !endsWithin(time.Minute) {
+			t.Error("a stranger still gets the feed")
+		}
+	})
+}
