@@ -26,7 +26,7 @@ func (s *Site) givePage(r *http.Request, top web.Top) (web.Page, error) {
 		if id, ok := v.ProjectByName(page.Tab.Chosen); ok && page.Tab.Unknown() { // the project did not fit into the list
 			page.Tab.Projects = append(page.Tab.Projects, projectOf(v, id))
 		}
-		page.BOINC = page.BOINC && !v.Cluster().Policy.BoincOff
+		page.BOINC = page.BOINC && !v.Cluster().Policy.BoincOff && !v.Cluster().MembersOnly
 		page.Unsandboxed = v.Cluster().BoincApplication.Unsandboxed()
 	})
 	page.Projects = page.Tab.Projects[:min(len(page.Tab.Projects), maxLatestJobs)]

@@ -39,7 +39,7 @@ func (s *Server) routes() answer.Routes {
 
 		protocol.PathBlobs + "{digest}":      local(s.serveBlob),
 		protocol.PartPattern:                 local(s.servePart()),
-		protocol.PathBlobs + "{digest}/held": answer.JSON(s.held),
+		protocol.PathBlobs + "{digest}/held": local(answer.JSON(s.held)),
 
 		protocol.PathCluster: s.serveCluster,
 		protocol.PathNode:    answer.JSON(answer.Plain(func() any { return s.Node.Status().NodeView })),

@@ -71,6 +71,10 @@ func (s *Server) serveBlob(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
+	if s.Members.NotYet() != nil { // the cluster may be for members
+		notNow(w)
+		return
+	}
 	b, err := s.Public.Open(r.Context(), digest)
 	switch {
 	case errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrUnavailable) && s.Node.Serving():

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -101,9 +102,35 @@ func TestAClusterForMembersClosesEveryRoute(t *testing.T) {
 		p.waitForVersion4()
 		c := p.client("ada")
 		p.submitMarked(protocol.PathBlobs, nil)
+		p.wantIn(string(must(p.operator.TryRead("/give", 0))), "BOINC Manager")
 		p.operator.Do(protocol.PurposeSetAccess, protocol.SetAccess{MembersOnly: new(true)})
 		if found := p.askEverywhere(c.Authenticator, func(status int, _ string) bool { return status != http.StatusForbidden }); found != nil {
 			p.t.Errorf("these routes are still open: %q", found)
 		}
+		p.wantIn(string(must(p.operator.TryRead("/give", 0))), "not BOINC Manager")
+	})
+}
+
+// A node that has not replayed its log cannot know that the cluster is for members, but it has the files.
+func TestAStartingNodeServesNoFiles(t *testing.T) {
+	withProject(t, 3, func(p project) {
+		p.waitForVersion4()
+		p.submitMarked(protocol.PathBlobs, nil)
+		p.operator.Do(protocol.PurposeSetAccess, protocol.SetAccess{MembersOnly: new(true)})
+		time.Sleep(time.Minute) // every node gets its copy
+		for _, n := range p.Nodes {
+			p.Kill(n)
+		}
+		p.Start(p.Nodes[0])
+		digest := task.Sum([]byte(marker))
+		for _, path := range []string{"/boinc/blob/" + digest.String() + "/0/8", protocol.PathBlobs + digest.String(), protocol.HeldPath(digest)} {
+			answer := must(p.Client().Get(p.Nodes[0].URL + path))
+			answer.Body.Close()
+			if answer.StatusCode != http.StatusServiceUnavailable {
+				p.t.Errorf("%s: %s", path, answer.Status)
+			}
+		}
+		p.Start(p.Nodes[1])
+		p.Start(p.Nodes[2])
 	})
 }
