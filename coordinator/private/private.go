@@ -49,7 +49,7 @@ type Files struct {
 	tasks    TaskMaker
 	indexed  lru.Cache[task.JobID, map[task.Digest]bool] // the files that each job's index leads to
 	searches *semaphore.Weighted
-	public   *semaphore.Weighted // anonymous searches, which must not keep accounts waiting
+	public   *semaphore.Weighted // searches for strangers, which must not keep accounts waiting
 }
 
 const (
@@ -68,10 +68,13 @@ func New(node Node, outputs Outputs, tasks TaskMaker) *Files {
 
 // MayRead reports whether a file belongs to a private job that the reader may see. The zero key stands for the public.
 func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest) (found bool, _ error) {
-	turns := f.searches
-	if reader.IsZero() {
-		turns = f.public
-	}
+	turns := f.public
+	f.node.View(func(v *state.State) {
+		_, isAccount := v.AccountByKey(reader)
+		if _, _, isHost := v.HostByKey(reader); isAccount || isHost { // anyone can make a key to sign with
+			turns = f.searches
+		}
+	})
 	waiting, cancel := context.WithTimeout(ctx, searchWait)
 	defer cancel()
 	if turns.Acquire(waiting, 1) != nil {
@@ -83,7 +86,10 @@ func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest
 	check := func(d task.Digest) { found = found || d == digest }
 	f.node.View(func(v *state.State) {
 		for n := range v.Work.PrivateJobs() {
-			if found || v.Forgotten(n) || !v.MayRead(n, reader) {
+			if found {
+				return
+			}
+			if v.Forgotten(n) || !v.MayRead(n, reader) {
 				continue
 			}
 			j, spec := v.Job(n)
