@@ -21,6 +21,9 @@ type Limit struct {
 // outOfMemory matches how programs, and the sandbox that watches them, report a lack of memory.
 var outOfMemory = lazyregexp.New(`(?i)can(not|'t) allocate|out of memory|memoryerror|MiB of memory|bad_alloc|memory allocation|failed to map segment|cannot map zero-fill`)
 
+// outOfSpace matches how programs report a full disk.
+var outOfSpace = lazyregexp.New(`(?i)no space left|not enough (free )?space|disk (is )?full`)
+
 // Find returns the limit that a failed task has reached. message is the task's standard error, or the reason why it has
 // no result. Only the message can reveal a lack of memory or space, because those make a call fail without stopping the task.
 func Find(l task.Limits, meter uint16, exit task.Exit, message string) Limit {
@@ -31,7 +34,7 @@ func Find(l task.Limits, meter uint16, exit task.Exit, message string) Limit {
 		return Limit{"work", WorkText(l.Work, native)}
 	case exit == task.ExitOutputLimit:
 		return upTo(l.Output, task.MaxOutput, Limit{"output", output})
-	case native && strings.Contains(strings.ToLower(message), "no space left"):
+	case native && outOfSpace.MatchString(message):
 		return upTo(l.Output, task.MaxOutput, Limit{"output", output + " (limits.scratch adds room for files that are not results, and files in /tmp count as memory instead)"})
 	case exit == task.ExitStackOverflow && !native:
 		return Limit{Value: "a call stack of 2 MiB"}

@@ -21,6 +21,8 @@ func TestAdvice(t *testing.T) {
 		{native, task.ExitWorkLimit, "out of memory", "20 s of CPU time. Raise it with --work"},
 		{module, task.ExitOutputLimit, "", "1,000,000 bytes of output, in at most 1,024 files and as many directories. Raise the size (up to 1GiB) with --output"},
 		{native, 1, "OSError: [Errno 28] No space left on device", "(limits.scratch adds room for files that are not results, and files in /tmp count as memory instead). Raise the size (up to 1GiB) with --output"},
+		{native, 1, "OSError: Not enough free space to write 23040000 bytes after offset 128", "--output"},
+		{native, 1, "sqlite3.OperationalError: database or disk is full", "--output"},
 		{module, task.ExitStackOverflow, "", "a call stack of 2 MiB, which cannot be raised"},
 		{module, task.ExitFailed, "sandbox: the task exceeded its wall-clock time limit", "1 min 30 s of wall-clock time. Raise it with --wall"},
 		{module, 1, "MemoryError", "256 MiB of memory. Raise it (up to 4GiB in WebAssembly) with --memory, or with limits.memory"},
