@@ -5,10 +5,10 @@
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { chromium } from "playwright-core";
+import { freePort } from "./tab-lab.mjs";
 
 const sheaf = resolve(process.argv[2]), pictures = process.argv[3];
 const examples = resolve(import.meta.dirname, "../../examples");
@@ -22,9 +22,6 @@ function check(holds, what) {
   if (!holds) failures++;
   console.log(`${holds ? "ok    " : "FAILED"}  ${what}`);
 }
-const freePort = () => new Promise((done) => {
-  const s = createServer().listen(0, "127.0.0.1", () => { const { port } = s.address(); s.close(() => done(port)); });
-});
 const run = (...args) => execFileSync(sheaf, args, { env, encoding: "utf8", stdio: "pipe" });
 const start = (...args) => { const p = spawn(sheaf, args, { env, stdio: "ignore" }); children.push(p); return p; };
 const client = () => JSON.parse(run("client", "status", "--json"));

@@ -1,5 +1,6 @@
 // What tab.mjs works with: a cluster of three on this machine, and tabs of a real Chromium or Firefox.
 import { execFile, spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, request } from "node:http";
 import { tmpdir } from "node:os";
@@ -25,11 +26,20 @@ export async function until(what, holds, seconds = 120) {
   throw new Error(`waited ${seconds} s for ${what}`);
 }
 
-const listen = (server) => new Promise((done) => server.listen(0, "127.0.0.1", () => done(server.address().port)));
+const listen = (server, port = 0) => new Promise((done, fail) => server.once("error", fail).listen(port, "127.0.0.1", () => done(server.address().port)));
+
+// These ports lie between those of lab/freeport and those that Linux gives to outgoing connections.
+const lowestPort = 31_000, portCount = 32_768 - lowestPort;
+let portsTried = randomInt(portCount);
+
+/** Returns a port on which nobody listens. It tries all others before it repeats one. */
 export async function freePort() {
-  const server = createServer(), port = await listen(server);
-  await new Promise((closed) => server.close(closed));
-  return port;
+  for (let left = portCount; left > 0; left--) {
+    const server = createServer(), port = await listen(server, lowestPort + portsTried++ % portCount).catch(() => 0); // it is in use
+    await new Promise((closed) => server.close(closed));
+    if (port) return port;
+  }
+  throw new Error(`all ${portCount} ports from ${lowestPort} on are in use`);
 }
 
 /** The processes below one, and itself, each as the fields of its line in /proc. */
@@ -96,7 +106,9 @@ export class Lab {
     for (let n = 1; n <= count; n++) {
       const address = `127.0.0.1:${await freePort()}`, first = n === 1 ? ["--bootstrap"] : ["--join", this.nodes[0].url];
       const started = this.start("coordinator", "--name", `n${n}`, "--data", `n${n}`, "--listen", address, "--raft", `127.0.0.1:${await freePort()}`, ...first);
-      await until(`coordinator ${n}`, () => started.said.includes("sheaf client --join"));
+      await until(`coordinator ${n}`, () => started.said.includes("sheaf client --join")).catch((error) => {
+        throw new Error(`${error.message}, which said:\n${started.said}`);
+      });
       this.nodes.push({ url: `http://${address}`, process: started });
     }
   }

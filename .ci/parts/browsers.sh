@@ -34,7 +34,7 @@ first_minute() {
   for_browser tests -exec "$(go env GOROOT)/lib/wasm/go_js_wasm_exec" ./client/journal
 }
 
-check short page "$DESKTOP" .ci/browser/page.mjs go:examples
+check short page "$DESKTOP" .ci/browser/{page,tab-lab}.mjs go:examples
 page() {
   need_browsers
   step "the client's page"
