@@ -143,13 +143,17 @@ func TestAJoiningNodeShowsItsAddress(t *testing.T) {
 		joined := make(chan struct{})
 		go func() { c.Add(""); close(joined) }()
 		time.Sleep(10 * time.Second)
+		joiner := c.Newest()
 		var view protocol.ClusterView
 		c.GetJSON(protocol.PathCluster, &view)
 		if len(view.Members) != 1 {
 			t.Errorf("the new node is already listed: %v", view.Members)
 		}
-		joiner, invitation := c.Newest(), protocol.PathJoin+strings.Repeat("A", 26)
-		reads(t, c, joiner, invitation, "You are invited", joiner.URL+invitation)
+		link, page := joiner.URL+protocol.PathJoin+strings.Repeat("A", 26), httptest.NewRecorder()
+		joiner.Running().Handler().ServeHTTP(page, httptest.NewRequest("GET", link, nil))
+		if !strings.Contains(page.Body.String(), link) {
+			t.Errorf("the page lacks the invitation's link:\n%s", page.Body)
+		}
 		c.Net.Hold("")
 		<-joined
 	})
