@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/site/download"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
+	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -142,7 +143,7 @@ func TestAJoiningNodeShowsItsAddress(t *testing.T) {
 		c.Net.Hold("/internal/v1/blobs") // it cannot vote until it has copied them
 		joined := make(chan struct{})
 		go func() { c.Add(""); close(joined) }()
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // of virtual time: it has caught up with the log
 		joiner := c.Newest()
 		var view protocol.ClusterView
 		c.GetJSON(protocol.PathCluster, &view)
@@ -163,7 +164,10 @@ func TestTheLiveFeedEndsWhenAClusterClosesToStrangers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := coordinatortest.New(t, 1)
 		defer c.Stop()
-		time.Sleep(5 * time.Second) // until the cluster has its version
+		c.WaitFor("version 4", func() (raised bool) {
+			c.Leader().State(func(s *state.State) { raised = s.Version() >= 4 })
+			return raised
+		})
 		viewer := httptest.NewRequestWithContext(t.Context(), "GET", protocol.PathLive, nil)
 		ended := make(chan struct{})
 		go func() { c.Leader().Handler().ServeHTTP(httptest.NewRecorder(), viewer); close(ended) }()

@@ -27,15 +27,15 @@ func everyPath(t *testing.T) (requests []string) {
 		"{$}": {""}, "{terms}": {"0"}, "{digest}": {digest}, "{offset}": {"0"}, "{length}": {"8"}, "{name}": {digest},
 		"{file}": {"tables.xml", "user.gz", "team.gz", "host.gz"},
 	}
-	for todo := gateway.Patterns(); len(todo) > 0; todo = todo[1:] {
-		name := parameter.FindString(todo[0])
+	for patterns := gateway.Patterns(); len(patterns) > 0; patterns = patterns[1:] {
+		name := parameter.FindString(patterns[0])
 		if name == "" {
-			requests = append(requests, todo[0])
+			requests = append(requests, patterns[0])
 		} else if values[name] == nil {
-			t.Fatalf("%s has the new parameter %s; give it values that could lead to a private job", todo[0], name)
+			t.Fatalf("%s has the new parameter %s; give it values that could lead to a private job", patterns[0], name)
 		}
 		for _, value := range values[name] {
-			todo = append(todo, strings.Replace(todo[0], name, value, 1))
+			patterns = append(patterns, strings.Replace(patterns[0], name, value, 1))
 		}
 	}
 	return requests
@@ -117,7 +117,7 @@ func TestAStartingNodeServesNoFiles(t *testing.T) {
 		p.waitForVersion4()
 		p.submitMarked(protocol.PathBlobs, nil)
 		p.operator.Do(protocol.PurposeSetAccess, protocol.SetAccess{MembersOnly: new(true)})
-		time.Sleep(time.Minute) // every node gets its copy
+		time.Sleep(time.Minute) // of virtual time: every node gets its copy
 		for _, n := range p.Nodes {
 			p.Kill(n)
 		}
