@@ -1,12 +1,6 @@
 package protocol
 
-import (
-	"fmt"
-	"strconv"
-
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
-	"github.com/sheafgrid/sheaf/task"
-)
+import "github.com/sheafgrid/sheaf/task"
 
 // These are the messages of referees, which cluster version 4 introduced. A job's referees are its publisher and the
 // keys that the operator has named. docs/trust/results.md explains the rules.
@@ -108,75 +102,6 @@ type Certificate struct {
 	Refuted bool   `msgpack:"x,omitempty"` // wrong results were found and not replaced; this stops a level that is not final
 }
 
-// The values of SampleView.State.
-const (
-	SamplePending     = "pending"       // level 0 is not final
-	SampleCertified   = "certified"     // a referee's sample matched
-	SampleUncertified = "not_certified" // the results became final without a sample
-	SampleRefuted     = "refuted"       // a sample contained wrong results, which were not replaced
-)
-
-// SampleView is what a job's referees have reported. Readers who do not trust them can draw a sample of their own.
-type SampleView struct {
-	State       string `json:"state"`
-	Tasks       uint64 `json:"tasks"`                         // of level 0
-	Sample      uint64 `json:"sample,omitempty"`              // of those tasks, how many were recomputed
-	WrongAtMost uint64 `json:"wrong_at_most"`                 // results of level 0, at 95 % confidence
-	Round       uint8  `json:"failed_samples,omitempty"`      // how many samples of level 0 have contained a wrong result
-	Unchecked   uint64 `json:"reduction_unchecked,omitempty"` // tasks of the reduction that were not recomputed
-	Errata      bool   `json:"with_errata,omitempty"`         // final results were corrected, so a certificate holds only with the corrections
-	Proof       bool   `json:"by_proof,omitempty"`            // the sample runs the job's proof program on the results, instead of recomputing them
-}
-
-// Unsampled returns the view of a job that no sample has met.
-func Unsampled(spec *task.JobSpec) SampleView {
-	v := SampleView{State: SampleUncertified, Tasks: spec.Count(0), WrongAtMost: spec.Count(0), Proof: spec.Prove != nil}
-	for level := uint8(1); level < spec.Levels(); level++ {
-		v.Unchecked += spec.Count(level)
-	}
-	return v
-}
-
-// String says what the sample shows, as a clause.
-func (v SampleView) String() string {
-	switch {
-	case v.State == SamplePending:
-		return "not sampled yet"
-	case v.State == SampleRefuted:
-		return "not certified: a referee found wrong results that were not replaced, or only convicted volunteers were left"
-	case v.State != SampleCertified:
-		return "not certified: no referee's sample confirms the results, so they rest on the volunteers' word"
-	}
-	text := "certified"
-	if v.Errata {
-		text += " with its errata applied"
-	}
-	text += ": " + v.evidence()
-	if v.Unchecked > 0 {
-		text += fmt.Sprintf("; the reduction is not certified, because %s of its tasks were not recomputed", quantity.Grouped(v.Unchecked))
-	}
-	return text
-}
-
-// evidence says what a certificate rests on.
-func (v SampleView) evidence() string {
-	all, some := "every task was recomputed, and all results match", "tasks were recomputed and match"
-	if v.Proof {
-		all, some = "every result has passed the job's proof program", "results have passed the job's proof program"
-	}
-	if v.Sample == v.Tasks {
-		return all
-	}
-	bound := "no result is wrong"
-	if v.WrongAtMost > 0 {
-		bound = fmt.Sprintf("at most %s (%s %%) can be wrong", quantity.Grouped(v.WrongAtMost), percentUp(v.WrongAtMost, v.Tasks))
-	}
-	return fmt.Sprintf("%s of %s %s, so %s, at 95 %% confidence", quantity.Grouped(v.Sample), quantity.Grouped(v.Tasks), some, bound)
-}
-
-// Is reports whether the sample is in a state. A job from before cluster version 4 has a nil view, which is in none.
-func (v *SampleView) Is(state string) bool { return v != nil && v.State == state }
-
 // Refuted reports whether a referee has found wrong results in a job or a chain that have not been corrected.
 func (j *JobView) Refuted() bool {
 	return j.Sample.Is(SampleRefuted) || j.Chain != nil && j.Chain.Refuted > 0
@@ -184,13 +109,3 @@ func (j *JobView) Refuted() bool {
 
 // HasWrongResults reports whether the cluster knows that some of a job's or a chain's results are wrong as released.
 func (j *JobView) HasWrongResults() bool { return j.Errata > 0 || j.Refuted() }
-
-// percentUp formats a share as a percentage, rounded up to two significant digits so that a bound stays true.
-func percentUp(part, whole uint64) string {
-	scale := uint64(1)
-	for part > 0 && part*100*scale < 10*whole {
-		scale *= 10
-	}
-	digits := (part*100*scale + whole - 1) / max(1, whole)
-	return strconv.FormatFloat(float64(digits)/float64(scale), 'f', -1, 64)
-}

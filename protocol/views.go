@@ -124,10 +124,10 @@ type JobView struct {
 	Blocked string `json:"blocked,omitempty"`
 
 	// Sample is missing for chains, and for jobs from before cluster version 4, which only a reader's own sample certifies.
-	Sample *SampleView `json:"sample,omitempty"`
-	Strict bool        `json:"strict_bound,omitempty"` // see Refereeing
-	Salt   []byte      `json:"id_salt,omitempty"`      // for task.JobIDOf; missing if the ID does not cover the specification
-	Single uint64      `json:"unconfirmed,omitempty"`  // results accepted from one account, because convictions left no other
+	Sample *Statement `json:"sample,omitempty"`
+	Strict bool       `json:"strict_bound,omitempty"` // see Refereeing
+	Salt   []byte     `json:"id_salt,omitempty"`      // for task.JobIDOf; missing if the ID does not cover the specification
+	Single uint64     `json:"unconfirmed,omitempty"`  // results accepted from one account, because convictions left no other
 
 	// CPUDifference is set if results of a pinned image differed between CPU classes. Until the job has ended, only its
 	// publisher sees it. A chain reports one of its jobs.

@@ -23,6 +23,7 @@ const (
 	CodeNoRuntime     Code = "no_runtime"     // Python's runtime is not installed
 	CodeDirectory     Code = "directory"      // the directory for results is in use, or holds other files
 	CodeCheckFailed   Code = "check_failed"   // results, a log or a program did not pass a check
+	CodeUnchecked     Code = "unchecked"      // the account's own results were delivered, but nobody could check them
 	CodeUnavailable   Code = "unavailable"    // the cluster is unreachable or has no leader; try again later
 	CodeNotFound      Code = "not_found"      // the job, project or file does not exist
 	CodeUnknownName   Code = "unknown_name"   // the text is neither a job's name nor a job ID

@@ -65,15 +65,15 @@ func tree(t *testing.T, dir string) map[string]string {
 func TestAFolderStaysRefutedUntilTheClusterSaysOtherwise(t *testing.T) {
 	j, dir := newFakeJob(t, 3, 0, task.CollectFiles), t.TempDir()
 	for k, step := range []struct {
-		sample  *protocol.SampleView
+		sample  *protocol.Statement
 		refuted bool
 		format  int
 	}{
 		{nil, false, 1},
-		{&protocol.SampleView{State: protocol.SampleRefuted}, true, 2},
+		{&protocol.Statement{State: protocol.SampleRefuted}, true, 2},
 		{nil, true, 2},
-		{&protocol.SampleView{State: protocol.SampleUncertified}, true, 2},
-		{&protocol.SampleView{State: protocol.SampleCertified}, false, 1},
+		{&protocol.Statement{State: protocol.SampleUncertified}, true, 2},
+		{&protocol.Statement{State: protocol.SampleCertified}, false, 1},
 	} {
 		j.view = func(v *protocol.JobView) { v.Sample = step.sample }
 		mustFetch(t, j, dir, publisher.FetchOptions{})

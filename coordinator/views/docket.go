@@ -131,7 +131,7 @@ func Resumable(v *state.State, j *state.Job, spec *task.JobSpec) bool {
 }
 
 // sampleView summarizes the certificates of a job's levels.
-func sampleView(v *state.State, j *state.Job, spec *task.JobSpec) *protocol.SampleView {
+func sampleView(v *state.State, j *state.Job, spec *task.JobSpec) *protocol.Statement {
 	if !j.Sampled() || j.Of != 0 {
 		return nil
 	}
@@ -142,7 +142,7 @@ func sampleView(v *state.State, j *state.Job, spec *task.JobSpec) *protocol.Samp
 		out.Errata = out.Errata || v.Trust.Errata(id) > 0
 		switch c := st.Sampling.Certificate; {
 		case c != nil && c.Refuted, st.Sampling.Doubted && (c == nil || c.Sample == 0):
-			return &protocol.SampleView{State: protocol.SampleRefuted, Tasks: out.Tasks, WrongAtMost: out.Tasks, Round: out.Round, Proof: out.Proof}
+			return &protocol.Statement{State: protocol.SampleRefuted, Tasks: out.Tasks, WrongAtMost: out.Tasks, Round: out.Round, Proof: out.Proof}
 		case c == nil && st.Level == 0 && j.State == state.JobRunning && !v.StageReleased(id):
 			out.State = protocol.SamplePending
 		case c == nil || c.Sample == 0:

@@ -27,6 +27,7 @@ const (
 	ExitInvalid     = 3   // what was checked is not right: verify, log, demo, app build, app check
 	ExitUnavailable = 4   // no coordinator could be reached, or none leads; the same command may work later
 	ExitTaskErrors  = 5   // tasks ended with an error: of a job that was watched and is done, or that app check found fit
+	ExitUnchecked   = 6   // the user's own results were delivered, but nobody could check them
 	ExitInterrupted = 130 // Ctrl-C
 )
 

@@ -61,23 +61,23 @@ const ringText = "lies with two others in 10 %"
 
 // trustResult is the last line of --json.
 type trustResult struct {
-	OK            bool                 `json:"ok"`
-	Tasks         uint64               `json:"tasks"`
-	Bound         float64              `json:"bound"`
-	PerResult     float64              `json:"executions_per_result"` // the referee's, too
-	WrongReturned uint64               `json:"wrong_returned"`
-	WrongAccepted int                  `json:"wrong_accepted"` // found by recomputing every task here
-	WrongRate     float64              `json:"accepted_wrong_rate"`
-	HonestStruck  int                  `json:"honest_struck"`
-	NotFound      int                  `json:"liars_not_found"` // of the ring and the sleeper
-	Settled       uint64               `json:"settled_by_referee"`
-	Lots          uint64               `json:"lots_drawn"` // always 0, since only old jobs have lots
-	LotsWaiting   uint64               `json:"lots_waiting"`
-	Sample        *protocol.SampleView `json:"sample"`
-	Volunteers    []trustHostView      `json:"volunteers"`
-	JobSeconds    float64              `json:"job_seconds"`
-	Seconds       float64              `json:"seconds"`
-	Problems      []string             `json:"problems,omitempty"`
+	OK            bool                `json:"ok"`
+	Tasks         uint64              `json:"tasks"`
+	Bound         float64             `json:"bound"`
+	PerResult     float64             `json:"executions_per_result"` // the referee's, too
+	WrongReturned uint64              `json:"wrong_returned"`
+	WrongAccepted int                 `json:"wrong_accepted"` // found by recomputing every task here
+	WrongRate     float64             `json:"accepted_wrong_rate"`
+	HonestStruck  int                 `json:"honest_struck"`
+	NotFound      int                 `json:"liars_not_found"` // of the ring and the sleeper
+	Settled       uint64              `json:"settled_by_referee"`
+	Lots          uint64              `json:"lots_drawn"` // always 0, since only old jobs have lots
+	LotsWaiting   uint64              `json:"lots_waiting"`
+	Sample        *protocol.Statement `json:"sample"`
+	Volunteers    []trustHostView     `json:"volunteers"`
+	JobSeconds    float64             `json:"job_seconds"`
+	Seconds       float64             `json:"seconds"`
+	Problems      []string            `json:"problems,omitempty"`
 }
 
 type trustHostView struct {

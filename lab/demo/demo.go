@@ -51,27 +51,27 @@ const (
 
 // demoResult is the last line of --json.
 type demoResult struct {
-	OK            bool                `json:"ok"`
-	Tasks         uint64              `json:"tasks"`
-	Attempts      uint64              `json:"attempts"`
-	WrongReturned uint64              `json:"wrong_returned"`
-	WrongAccepted int                 `json:"wrong_accepted"` // found by recomputing every task here
-	LiarsCaught   []string            `json:"liars_caught"`
-	LeaderKilled  string              `json:"leader_killed"`
-	LeaderlessMS  int64               `json:"leaderless_ms"`
-	VolunteerLost string              `json:"volunteer_lost"`
-	ReportsLost   int                 `json:"reports_lost"`
-	CreditedTwice int                 `json:"credited_twice"`
-	StatesEqual   bool                `json:"states_equal"`
-	Verified      bool                `json:"verified"`
-	Sample        protocol.SampleView `json:"sample"`
-	BestAccuracy  float64             `json:"best_accuracy"`
-	Best          []string            `json:"best"` // the five best settings, as the reduction ranked them
-	Seconds       float64             `json:"seconds"`
-	Job           task.JobID          `json:"job"`
-	Root          task.Digest         `json:"root"`
-	Problems      []string            `json:"problems,omitempty"`
-	Dir           string              `json:"dir,omitempty"`
+	OK            bool               `json:"ok"`
+	Tasks         uint64             `json:"tasks"`
+	Attempts      uint64             `json:"attempts"`
+	WrongReturned uint64             `json:"wrong_returned"`
+	WrongAccepted int                `json:"wrong_accepted"` // found by recomputing every task here
+	LiarsCaught   []string           `json:"liars_caught"`
+	LeaderKilled  string             `json:"leader_killed"`
+	LeaderlessMS  int64              `json:"leaderless_ms"`
+	VolunteerLost string             `json:"volunteer_lost"`
+	ReportsLost   int                `json:"reports_lost"`
+	CreditedTwice int                `json:"credited_twice"`
+	StatesEqual   bool               `json:"states_equal"`
+	Verified      bool               `json:"verified"`
+	Sample        protocol.Statement `json:"sample"`
+	BestAccuracy  float64            `json:"best_accuracy"`
+	Best          []string           `json:"best"` // the five best settings, as the reduction ranked them
+	Seconds       float64            `json:"seconds"`
+	Job           task.JobID         `json:"job"`
+	Root          task.Digest        `json:"root"`
+	Problems      []string           `json:"problems,omitempty"`
+	Dir           string             `json:"dir,omitempty"`
 }
 
 // demo is one run of the demo.

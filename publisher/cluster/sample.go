@@ -81,7 +81,7 @@ func (c *Client) certify(ctx context.Context, jobs ...protocol.JobView) (referee
 		if skipped(j) && j.HasWrongResults() {
 			c.logf("Job %s has results that are known to be wrong, and not all may be corrected here. See: sheaf job show %[1]s", j.Job)
 		} else if c.referee() != nil && !c.Owns(j) && lacksCertificate(j) {
-			c.logf("Job %s is %s.", j.Job, protocol.SampleView{State: protocol.SampleUncertified})
+			c.logf("Job %s is %s.", j.Job, protocol.Statement{State: protocol.SampleUncertified})
 		}
 	}
 	jobs = slices.DeleteFunc(jobs, skipped)
@@ -158,7 +158,7 @@ func (s sampledSource) Job(ctx context.Context, id task.JobID) (protocol.JobView
 	v, err := s.ownSource.Job(ctx, id)
 	for _, f := range s.report {
 		if f.Job == id && len(f.Mismatches) > 0 { // an older cluster cannot record that, but the directory should
-			v.Sample = &f.SampleView
+			v.Sample = &f.Statement
 		}
 	}
 	return v, cmp.Or(err, s.report.Confirm(id, func(f referee.Finding) bool { return f.Roots == referee.Roots(v) }))

@@ -35,7 +35,7 @@ func TestLongSweepIsListedCompletelyOrRefused(t *testing.T) {
 }
 
 func TestACertifiedTableHasNoUnsampledJob(t *testing.T) {
-	report := referee.Report{{Job: task.JobID{1}, SampleView: protocol.SampleView{State: protocol.SampleCertified}}}
+	report := referee.Report{{Job: task.JobID{1}, Statement: protocol.Statement{State: protocol.SampleCertified}}}
 	retry := &SweepJob{View: protocol.JobView{Job: task.JobID{2}}}
 	first := &SweepJob{View: protocol.JobView{Job: task.JobID{1}}}
 	report[0].Root = new(task.Tree).Root()
@@ -51,18 +51,18 @@ func TestACertifiedTableHasNoUnsampledJob(t *testing.T) {
 }
 
 func TestARefutationOutdatesTheLatestReport(t *testing.T) {
-	with := func(v protocol.SampleView) string { return outcomes([]protocol.JobView{{Sample: &v}}) }
-	if with(protocol.SampleView{State: protocol.SampleCertified}) == with(protocol.SampleView{State: protocol.SampleRefuted}) {
+	with := func(v protocol.Statement) string { return outcomes([]protocol.JobView{{Sample: &v}}) }
+	if with(protocol.Statement{State: protocol.SampleCertified}) == with(protocol.Statement{State: protocol.SampleRefuted}) {
 		t.Error("a client would go on calling the job certified")
 	}
 }
 
 func TestOnlyAJobsOwnConfirmedErrataFailAFetch(t *testing.T) {
-	report := referee.Report{{Job: task.JobID{1}, SampleView: protocol.SampleView{Errata: true}}}
+	report := referee.Report{{Job: task.JobID{1}, Statement: protocol.Statement{Errata: true}}}
 	for name, j := range map[string]protocol.JobView{
-		"own":     {Job: task.JobID{1}, Sample: &protocol.SampleView{}},
+		"own":     {Job: task.JobID{1}, Sample: &protocol.Statement{}},
 		"older":   {Job: task.JobID{1}},
-		"another": {Job: task.JobID{2}, Sample: &protocol.SampleView{}},
+		"another": {Job: task.JobID{2}, Sample: &protocol.Statement{}},
 	} {
 		warned := false
 		if err := refuseErrata(j, report, func(string, ...any) { warned = true }); (err != nil) != (name == "own") || warned != (name == "older") {

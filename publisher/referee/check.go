@@ -146,7 +146,7 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 	if len(v.Levels) != int(j.spec.Levels()) {
 		return f, fmt.Errorf("%w: job %s lacks some levels", publisher.ErrAnswer, v.Job)
 	}
-	below, announced, told := task.Digest{}, true, cmp.Or(v.Sample, &protocol.SampleView{})
+	below, announced, told := task.Digest{}, true, cmp.Or(v.Sample, &protocol.Statement{})
 	var news []protocol.EndSample
 	j.corrected, f.Roots = v.Errata > 0, Roots(v)
 	for level, l := range v.Levels {
@@ -189,7 +189,7 @@ func (r *Referee) checkJob(ctx context.Context, v protocol.JobView, b *budget, a
 		}
 	}
 	if v.Refuted() && len(f.Mismatches) == 0 {
-		f.SampleView, f.Why = *told, "A referee found wrong results. Run this command on that machine with --sample N, or submit the job again"
+		f.Statement, f.Why = *told, "A referee found wrong results. Run this command on that machine with --sample N, or submit the job again"
 	} else {
 		f.addRemedy("To try again, here or on another machine, run sheaf job fetch with --sample N")
 	}

@@ -68,12 +68,12 @@ func TestABusyJobStillReportsWrongResults(t *testing.T) {
 	*j.record.level(0) = levelRecord{Root: wrong, Wrong: []Mismatch{{Index: 7}}}
 	for name, c := range map[string]struct {
 		root    task.Digest
-		told    *protocol.SampleView
+		told    *protocol.Statement
 		refuted bool
 	}{
 		"only the record knows":  {wrong, nil, true},
-		"only the cluster knows": {replaced, &protocol.SampleView{State: protocol.SampleRefuted}, true},
-		"they were replaced":     {replaced, &protocol.SampleView{State: protocol.SampleCertified}, false},
+		"only the cluster knows": {replaced, &protocol.Statement{State: protocol.SampleRefuted}, true},
+		"they were replaced":     {replaced, &protocol.Statement{State: protocol.SampleCertified}, false},
 	} {
 		got := Report{j.foundSoFar(protocol.JobView{Sample: c.told, Levels: []protocol.LevelView{{Root: c.root}}})}
 		if got.Certified() || (got.Err() != nil) != c.refuted {

@@ -30,7 +30,7 @@ func hasLies(all []Mismatch) bool {
 // Finding is what this machine's samples show about one job.
 type Finding struct {
 	Job task.JobID `json:"job"`
-	protocol.SampleView
+	protocol.Statement
 	Why        string     `json:"why,omitempty"` // why the sample is smaller than intended, or why the job was stopped
 	Mismatches []Mismatch `json:"mismatches,omitempty"`
 	Replaced   int        `json:"replaced,omitempty"` // wrong results that earlier samples found
@@ -44,11 +44,11 @@ type Finding struct {
 }
 
 func newFinding(id task.JobID, spec *task.JobSpec) Finding {
-	return Finding{Job: id, Spec: spec, SampleView: protocol.Unsampled(spec)}
+	return Finding{Job: id, Spec: spec, Statement: protocol.Unsampled(spec)}
 }
 
 func stillRunning(id task.JobID) Finding {
-	return Finding{Job: id, SampleView: protocol.SampleView{State: protocol.SamplePending}, Why: "it is still running. sheaf job watch waits for it, and samples it"}
+	return Finding{Job: id, Statement: protocol.Statement{State: protocol.SamplePending}, Why: "it is still running. sheaf job watch waits for it, and samples it"}
 }
 
 // risk returns the share of the job's results that can be wrong.
@@ -125,7 +125,7 @@ func (r Report) String() string {
 			weakest = f
 		}
 	}
-	text := fmt.Sprintf("job %s is %s", weakest.Job, weakest.SampleView)
+	text := fmt.Sprintf("job %s is %s", weakest.Job, weakest.Statement)
 	if weakest.State != protocol.SampleCertified {
 		text = fmt.Sprintf("job %s is not certified: %s", weakest.Job, weakest.Why)
 	} else if weakest.Why != "" {

@@ -10,7 +10,7 @@ import (
 
 func TestARunningJobIsTheWeakest(t *testing.T) {
 	report := Report{
-		{SampleView: protocol.SampleView{State: protocol.SampleCertified, Tasks: 100, Sample: 20, WrongAtMost: 13}},
+		{Statement: protocol.Statement{State: protocol.SampleCertified, Tasks: 100, Sample: 20, WrongAtMost: 13}},
 		stillRunning(task.JobID{1}),
 	}
 	if line := report.String(); report.Certified() || !strings.Contains(line, "not certified: it is still running") {
@@ -21,7 +21,7 @@ func TestARunningJobIsTheWeakest(t *testing.T) {
 func TestASampleThatEndedEarlyIsIncomplete(t *testing.T) {
 	whole, short := levelRecord{Sample: 20, Wanted: 20}, levelRecord{Sample: 2, Wanted: 20, Why: errTooSlow.Error()}
 	for k, levels := range [][]levelRecord{{whole, whole}, {short}, {whole, {Why: errOtherClass.Error()}}} {
-		f := Finding{SampleView: protocol.SampleView{Tasks: 100, Unchecked: 20}}
+		f := Finding{Statement: protocol.Statement{Tasks: 100, Unchecked: 20}}
 		for level, x := range levels {
 			f.add(uint8(level), x)
 		}

@@ -181,7 +181,7 @@ func TestJobPageSaysHowResultsAreChecked(t *testing.T) {
 
 func TestJobPageClaimsOnlyWhatASampleShows(t *testing.T) {
 	const assumption, blameless = "only if most checkers were honest", "Losing a vote carries no blame"
-	for want, sample := range map[string]*protocol.SampleView{
+	for want, sample := range map[string]*protocol.Statement{
 		assumption:                         nil,
 		"The results are not sampled yet.": {State: protocol.SamplePending},
 		"rest on the volunteers' word":     {State: protocol.SampleUncertified},
