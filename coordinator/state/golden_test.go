@@ -51,9 +51,15 @@ func goldenWorld(t *testing.T, seed uint64, version uint16) *chaos {
 		c.must(&state.RaiseVersion{Version: v})
 	}
 	c.sinceVersion2()
+	if version >= 4 {
+		c.refereedJob(70) // once before the snapshot, and once after it
+	}
 	c.smallJobs(250)
 	for range 100 {
 		c.step()
+	}
+	if version >= 4 {
+		c.refereedJob(160)
 	}
 	j := c.submit(spec(3, 1))
 	job, _ := c.s.Job(j)
@@ -65,7 +71,75 @@ func goldenWorld(t *testing.T, seed uint64, version uint16) *chaos {
 	for range 20 {
 		c.step()
 	}
+	if version >= 4 {
+		c.sinceVersion4()
+	}
 	return c
+}
+
+// refereedJob runs a job with spot checks on four new accounts. One host loses a vote while it has unconfirmed results.
+// A referee then convicts it, and certifies the job.
+func (c *chaos) refereedJob(first byte) {
+	liar, honest := first, []byte{first + 10, first + 20, first + 50}
+	for _, n := range append([]byte{liar}, honest...) {
+		c.host(n)
+	}
+	s := spec(30, 1)
+	s.Check.Bound = task.MaxBound
+	n := c.submit(s)
+	job, _ := c.s.Job(n)
+	j := sampledJob{c.world, job.ID, c.s.CurrentStage(n)}
+	confirmAll := func() {
+		for _, host := range honest {
+			c.apply(&state.Review{Stage: j.stage, Newcomers: true})
+			for i := range uint64(30) {
+				for _, id := range c.give(key(host), j.stage, i) {
+					c.report(key(host), result(id, right))
+				}
+			}
+		}
+	}
+	j.compute(0, wrong, liar)
+	for i := uint64(1); i < 30; i++ {
+		j.compute(i, right, liar)
+	}
+	confirmAll()
+	if job, _ = c.s.Job(n); job.Wrong != 1 || job.Attempts > 50 {
+		c.t.Fatalf("%d of %d attempts were outvoted; want one, and some unconfirmed results", job.Wrong, job.Attempts)
+	}
+	j.attend(protocol.MaxStay)
+	c.must(&state.Rule{Request: c.request(publisher), Rule: protocol.Rule{Job: j.id, Round: 1, Rulings: []protocol.Ruling{ruling(0, right)}}})
+	confirmAll()
+	if err := j.endSample(c.s.Stage(j.stage).Sampling.Reopened, protocol.Certificate{Sample: 20, Round: 1}); err != nil || !j.convicted(liar) {
+		c.t.Fatalf("the sample ended with %v, and the liar was convicted: %t", err, j.convicted(liar))
+	}
+}
+
+// sinceVersion4 uses the other features of version 4, among them a referee that runs as a client.
+func (c *chaos) sinceVersion4() {
+	f := &fleet{world: c.world, rnd: c.rnd, referees: []*member{{key: task.Key{250}}}}
+	f.enrol(f.referees[0], publisher, "science")
+	for range 8 {
+		f.hosts = append(f.hosts, f.newcomer())
+	}
+	for _, n := range slices.Clone(c.s.ActiveJobs()) {
+		j, _ := c.s.Job(n)
+		c.apply(&state.CancelJob{Request: c.request(publisher), Job: j.ID})
+	}
+	for range 400 {
+		f.step()
+		if c.rnd.IntN(10) == 0 {
+			c.refereeAtRandom(c.rnd)
+		}
+	}
+	private, _ := c.s.Job(c.submitPrivate())
+	c.must(&state.ShareJob{Request: c.request(publisher), Share: protocol.Share{Job: private.ID, Publish: true}})
+	c.must(&state.SetAccess{Request: c.request(operator), Access: protocol.SetAccess{Invitation: task.Digest{1}, For: 60_000}})
+	c.must(&state.Join{Request: c.request(key(101)), Code: task.Digest{1}})
+	c.apply(&state.ImportBoinc{Request: c.request(operator), Part: boincPart()})
+	c.now += 8 * charter.Day
+	c.apply(&state.ForgetSessions{}, &state.FoldHosts{})
+	c.archive()
 }
 
 // sinceVersion2 uses the features of version 2. It runs early, so that the golden snapshot has their records.
@@ -198,6 +272,7 @@ func updateGolden(t *testing.T) {
 		"GiveNotice", "InitCluster", "Judge", "Leap", "OpenStage", "Overflow", "Overtake", "Publish", "RaiseVersion", "Release", "ReplaceOperator",
 		"Reuse", "Seal", "SetBan", "SetBoincLogin", "SetMember", "SetOperator", "SetPolicy", "SetPublishers", "StopChain", "SubmitChain", "SubmitJob",
 		"Vouch",
+		"AddOutput", "ArchiveJobs", "Attend", "EndSample", "FoldHosts", "ImportBoinc", "Join", "Review", "Rule", "SetAccess", "ShareJob",
 	}
 	for seed := uint64(42); seed < 48; seed++ { // not each life has everything in it
 		w := goldenWorld(t, seed, state.Newest)
