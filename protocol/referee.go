@@ -97,9 +97,12 @@ type EndSample struct {
 
 // Certificate is the outcome of a referee's sample.
 type Certificate struct {
-	Sample  uint64 `msgpack:"n,omitempty"` // tasks that were recomputed and matched; 0 certifies nothing
+	Sample  uint64 `msgpack:"n,omitempty"` // units that were recomputed and matched; 0 certifies nothing
 	Round   uint8  `msgpack:"r,omitempty"` // see validation.Round
 	Refuted bool   `msgpack:"x,omitempty"` // wrong results were found and not replaced; this stops a level that is not final
+	// Units is how many calls of packed tasks, or requests to a model, the sample was drawn from. If it is 0, the units
+	// are the level's tasks. Only level 0 can have other units, and it has at least one for each task.
+	Units uint64 `msgpack:"u,omitempty" since:"5"`
 }
 
 // Refuted reports whether a referee has found wrong results in a job or a chain that have not been corrected.

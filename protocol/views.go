@@ -213,7 +213,7 @@ type Progress struct {
 	Excluded uint64 `json:"excluded_accounts,omitempty"` // accounts that a referee has convicted over this job's results
 	Readable bool   `json:"readable,omitempty"`          // the publisher can read accepted results that are not final
 	// WrongAtMost is how many of 10⁹ results may be wrong, at 95 % confidence. It is set for a job with a bound, once a
-	// sample has certified it. Before cluster version 4 it is an estimate from spot checks, and AssumesHonest is set.
+	// sample has matched. Before cluster version 4 it is an estimate from spot checks, and AssumesHonest is set.
 	WrongAtMost   uint32 `json:"wrong_at_most_per_billion,omitempty"`
 	AssumesHonest bool   `json:"assumes_honest_checkers,omitempty"` // colluding accounts can make WrongAtMost false
 	// What all results took; none while nothing is accepted.

@@ -278,7 +278,7 @@ func (r *CommandRoom) exchange() *Exchange {
 // Until every member knows that version, a command with such a field is refused where it is proposed: who makes it
 // looks at State.Version first. since:"2,omit" has the field left out until then, which is right for what others say of
 // themselves, such as HostFacts. TestGoldenFields has all fields that were ever released.
-const current uint16 = 4
+const current uint16 = 5
 
 // Since is the version that a cluster must have for a command, as it is, to be in its log.
 func Since(c Command) uint16 { return since(c, Newest) }

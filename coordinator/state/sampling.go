@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -231,23 +232,48 @@ func (s *Work) certify(stage task.StageID, reopened uint64, c protocol.Certifica
 	was := st.Sampling.Certificate
 	open := was == nil && !s.stageReleased(stage)
 	switch {
-	case c.Sample > st.Count || c.Round > maxRound || s.jobOf(stage).Of != 0:
+	case !st.fits(c) || s.jobOf(stage).Of != 0:
 		return because(sampleMismatch)
 	case open && (reopened != st.Sampling.Reopened || !c.Refuted && !s.Complete(stage)):
 		return because(sampleOutdated)
-	case was != nil && !was.Refuted && !c.Refuted && c.Sample <= was.Sample:
+	case was != nil && !was.Refuted && !c.Refuted && !st.improvedBy(c):
 		return nil
 	}
 	x := s.editSampling(stage)
 	if x.Doubted && !c.Refuted && (s.trust.Errata(stage) == 0 || len(s.uncorrected(stage)) > 0) { // a lucky sample
 		c = protocol.Certificate{Refuted: true}
 	}
-	x.Certificate, x.WrongAtMost = &c, validation.Round(c.Round).WrongAtMost(st.Count, c.Sample)
+	x.Certificate, x.WrongAtMost = &c, st.wrongAtMost(c)
 	errataFollow := x.Doubted && s.Complete(stage)
 	if open && c.Refuted && !errataFollow && s.running(stage) {
 		s.cancelJob(st.Job, "")
 	}
 	return nil
+}
+
+// units returns how many units a sample of the stage was drawn from.
+func (st *Stage) units(c protocol.Certificate) uint64 { return cmp.Or(c.Units, st.Count) }
+
+// fits reports whether a certificate can be about the stage. Its limits also keep wrongAtMost cheap.
+func (st *Stage) fits(c protocol.Certificate) bool {
+	if c.Units != 0 && (st.Level > 0 || c.Units < st.Count || c.Units > task.MaxTasks) {
+		return false
+	}
+	return c.Sample <= st.units(c) && c.Round <= maxRound
+}
+
+func (st *Stage) wrongAtMost(c protocol.Certificate) uint64 {
+	return validation.Round(c.Round).WrongAtMost(st.units(c), c.Sample)
+}
+
+// improvedBy reports whether a sample is better than the stage's present one. Samples of different units are compared
+// by the share that can still be wrong.
+func (st *Stage) improvedBy(c protocol.Certificate) bool {
+	was := *st.Sampling.Certificate
+	if c.Units == was.Units {
+		return c.Sample > was.Sample
+	}
+	return st.wrongAtMost(c)*st.units(was) < st.Sampling.WrongAtMost*st.units(c)
 }
 
 // refutedJob reports whether a job has results that a referee found wrong, so that no later job should reuse them.

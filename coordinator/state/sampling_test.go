@@ -148,6 +148,50 @@ func TestACertificateMustFitItsJob(t *testing.T) {
 	}
 }
 
+func TestACertificateCanCountSmallerUnits(t *testing.T) {
+	j := newSampledJob(t, 2)
+	j.compute(0, right, 10, 20)
+	j.compute(1, right, 10, 20)
+	for _, c := range []protocol.Certificate{{Sample: 1, Units: 1}, {Sample: 101, Units: 100}, {Sample: 1, Units: task.MaxTasks + 1}} {
+		if err := j.endSample(0, c); !protocol.HasCode(err, protocol.CodeInvalid) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+	for _, step := range []struct {
+		sample       protocol.Certificate
+		units, wrong uint64 // of the best sample so far
+	}{
+		{protocol.Certificate{Sample: 1}, 0, 1},
+		{protocol.Certificate{Sample: 2, Units: 10_000}, 0, 1},
+		{protocol.Certificate{Sample: 300, Units: 10_000}, 10_000, 105},
+		{protocol.Certificate{Sample: 1}, 10_000, 105},
+		{protocol.Certificate{Sample: 2}, 0, 0},
+	} {
+		err := j.endSample(0, step.sample)
+		if x := j.copied().Stage(j.stage).Sampling; err != nil || x.Certificate.Units != step.units || x.WrongAtMost != step.wrong {
+			t.Errorf("after %+v, %+v shows %d (%v); want %d units, and %d", step.sample, x.Certificate, x.WrongAtMost, err, step.units, step.wrong)
+		}
+	}
+	if err := state.Fit(&state.EndSample{Sample: protocol.EndSample{Certificate: protocol.Certificate{Units: 2}}}, 4); err == nil {
+		t.Error("a cluster of version 4 accepts units")
+	}
+}
+
+func TestAReductionIsSampledByTasks(t *testing.T) {
+	j := newSampledJob(t, 1)
+	s := spec(2, 2)
+	s.Reduce = &task.Reduce{Program: program, Meter: 1, FanIn: 2, Limits: s.Limits}
+	n := j.submit(s)
+	job, _ := j.s.Job(n)
+	j.id, j.stage = job.ID, j.s.CurrentStage(n)
+	j.compute(0, right, 10, 20)
+	j.compute(1, right, 10, 20)
+	j.lead()
+	j.apply(&state.OpenStage{Job: n, Level: 1, Index: task.Digest{1}})
+	sample := protocol.EndSample{Job: j.id, Level: 1, Certificate: protocol.Certificate{Sample: 1, Units: 5}}
+	j.refusedAs(protocol.CodeInvalid, &state.EndSample{Request: j.request(publisher), Sample: sample})
+}
+
 func TestVotesPenalizeNobody(t *testing.T) {
 	j := newSampledJob(t, 1)
 	j.compute(0, right, 10)

@@ -114,6 +114,9 @@ func (s *Reader) refresh(stored []byte, reader task.Key) (out protocol.JobView, 
 	if err := json.Unmarshal(stored, &out); err != nil {
 		return out, err
 	}
+	if out.Sample.Checked() { // earlier releases stored every matching sample as certified
+		out.Sample.Grade()
+	}
 	s.Node.View(func(v *state.State) {
 		out.Class, out.Reason = v.Shares.ClassFor(out.Project, 0), visibleReason(v, out.Reason, out.Publisher, reader)
 		if r := out.Retention; r != nil {

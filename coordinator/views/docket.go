@@ -149,8 +149,23 @@ func sampleView(v *state.State, j *state.Job, spec *task.JobSpec) *protocol.Stat
 		case st.Level > 0:
 			out.Unchecked -= c.Sample
 		default:
-			out.State, out.Sample, out.WrongAtMost = protocol.SampleCertified, c.Sample, st.Sampling.WrongAtMost
+			out.Sample, out.WrongAtMost = c.Sample, st.Sampling.WrongAtMost
+			out.Units, out.Unit = c.Units, unitOf(spec, c)
 		}
 	}
+	if out.Sample > 0 {
+		out.Grade()
+	}
 	return out
+}
+
+// unitOf names the units that a sample was drawn from, unless they are tasks.
+func unitOf(spec *task.JobSpec, c *protocol.Certificate) string {
+	switch {
+	case c.Units == 0:
+		return ""
+	case spec.Packed():
+		return "call"
+	}
+	return "request"
 }

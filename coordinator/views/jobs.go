@@ -163,8 +163,8 @@ func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView 
 		}
 		if j.State != state.JobCancelled && v.Trust.HasBound(id) {
 			out.Progress.WrongAtMost, out.Progress.AssumesHonest = v.Trust.Outlook(id).Share(), true
-		} else if x := out.Sample; out.Bound > 0 && x.Is(protocol.SampleCertified) {
-			out.Progress.WrongAtMost = uint32((x.WrongAtMost*task.BoundScale + x.Tasks - 1) / x.Tasks)
+		} else if x := out.Sample; out.Bound > 0 && x.Checked() {
+			out.Progress.WrongAtMost = uint32((x.WrongAtMost*task.BoundScale + x.Size() - 1) / x.Size())
 		}
 	}
 	addRetention(v, &out, reader)
