@@ -211,3 +211,21 @@ func compare(t *testing.T, got, want sandbox.Outcome) {
 			got.Exit, got.Work, got.Contents, got.Trail, want.Exit, want.Work, want.Contents, want.Trail)
 	}
 }
+
+func TestRunInterruptedResumesWhateverCanBeSaved(t *testing.T) {
+	for name, q := range saved(t) {
+		q.Inputs = []sandbox.InputFile{file("steps", "12 16 1")}
+		if q.Args != nil {
+			q.Args = []string{"5", "1000"}
+		}
+		o, resumed, err := runner(t).RunInterrupted(t.Context(), q, time.Hour, nil) // it ends long before that
+		if err != nil || !resumed || !q.Resumable() {
+			t.Fatalf("%s: resumable: %t; resumed: %t; %v", name, q.Resumable(), resumed, err)
+		}
+		compare(t, o, run(t, runner(t), q))
+	}
+	q := request(t)
+	if _, resumed, err := runner(t).RunInterrupted(t.Context(), q, 0, nil); err != nil || resumed || q.Resumable() {
+		t.Errorf("a plain program is resumable: %t; was resumed: %t; %v", q.Resumable(), resumed, err)
+	}
+}

@@ -214,3 +214,11 @@ func TestNativeExecutablesHaveWorkspacesToo(t *testing.T) {
 		t.Errorf("got %v, %s, %q and the log %+v", err, o.Exit, outputNames(o), o.Log)
 	}
 }
+
+func TestRunInterruptedShowsAnInexactResumption(t *testing.T) {
+	q := inWorkspace(t, task.Workspace{Checkpoint: true}, "if test -e begun; then echo resumed; else : > begun; sleep 600; fi")
+	o, resumed, err := nativeRunner(t).RunInterrupted(t.Context(), q, 2*time.Second, nil)
+	if err != nil || !resumed || !q.Resumable() || output(t, o, "stdout") != "resumed\n" {
+		t.Errorf("resumable: %t; resumed: %t; %+v, %v", q.Resumable(), resumed, o, err)
+	}
+}

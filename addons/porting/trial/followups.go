@@ -6,12 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
-	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -142,7 +139,7 @@ func (t *trial) reduceGroups(ctx context.Context, level uint8, groups [][]*Run) 
 // saved, as when a machine is switched off, and goes on from there.
 func (t *trial) restart(ctx context.Context, samples []*Sample, engines []sandbox.Engine) error {
 	for _, s := range samples {
-		if s.CPU() == 0 || s.First().Exit != 0 || !s.canResume() {
+		if s.CPU() == 0 || s.First().Exit != 0 || !s.request.Resumable() {
 			continue
 		}
 		on, first := engines, s.CPU()/4
@@ -151,11 +148,8 @@ func (t *trial) restart(ctx context.Context, samples []*Sample, engines []sandbo
 		}
 		t.tell(Progress{All: len(on)})
 		for _, e := range on {
-			run, err := t.restartOnce(ctx, s, e, first)
-			for every := first / 4; err == nil && (run.Err == nil && !run.Restarted || errors.Is(run.Err, sandbox.ErrDeclined)) && every > 0; every /= 4 {
-				run, err = t.restartOnce(ctx, s, e, every) // most of the time went into the start or the end
-			}
-			if err != nil {
+			run := t.interrupt(ctx, s, e, first)
+			if err := ctx.Err(); err != nil {
 				return fmt.Errorf("task %d, resuming from a checkpoint: %w", s.Index, err)
 			}
 			if !errors.Is(run.Err, sandbox.ErrDeclined) {
@@ -167,38 +161,16 @@ func (t *trial) restart(ctx context.Context, samples []*Sample, engines []sandbo
 	return nil
 }
 
-func (s *Sample) canResume() bool {
-	if s.native() {
-		return s.task.Setup.Space().Checkpoint
-	}
-	info, err := wasm.Inspect(s.request.Module)
-	return err == nil && SavedBy(&info) != ""
-}
-
-// restartOnce ends a run when it is first saved, at the soonest after every, and has it go on.
-func (t *trial) restartOnce(ctx context.Context, s *Sample, e sandbox.Engine, every time.Duration) (Run, error) {
-	dir, err := os.MkdirTemp("", "sheaf-trial-")
-	if err != nil {
-		return Run{}, err
-	}
-	defer os.RemoveAll(dir)
-	first, end := context.WithCancel(ctx)
-	defer end()
+// interrupt runs a sample on one engine, interrupting it once after the given time.
+func (t *trial) interrupt(ctx context.Context, s *Sample, e sandbox.Engine, after time.Duration) Run {
+	runner := t.Runner
+	runner.Engine = e
 	run := Run{Engine: e, Native: s.native()}
 	q, fetched := counting(s.request)
-	q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(dir, "state"), Every: max(time.Microsecond, every), Kept: end, Precious: run.Native}
-	if run.Native {
-		q.Checkpoint.First = q.Checkpoint.Every
-	}
-	run.Outcome, run.Err = t.execute(first, e, q)
-	saved := first.Err() != nil && ctx.Err() == nil
-	if saved && (run.Err == nil || errors.Is(run.Err, context.Canceled)) { // a quick program finishes before it is stopped
-		run.Restarted = true
-		run.Outcome, run.Err = t.execute(ctx, e, q)
-	}
+	run.Outcome, run.Restarted, run.Err = runner.RunInterrupted(ctx, q, after, func(sandbox.Progress) { t.tell(Progress{}) })
 	run.Fetched = fetched()
 	if t.Plan.Spec.Compare == nil {
 		run.Contents = nil
 	}
-	return run, ctx.Err()
+	return run
 }
