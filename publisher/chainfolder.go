@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -42,6 +41,9 @@ type ChainManifest struct {
 	SpecDigest task.Digest    `json:"spec_digest"`
 	Steps      []ManifestStep `json:"steps"`
 
+	// Statement is like Manifest.Statement, for all jobs together. Read it with ChainFolder.Known.
+	Statement *protocol.Statement `json:"statement,omitempty"`
+
 	// Checksum is the SHA-256 of the manifest with 64 zeros in its place.
 	Checksum string `json:"checksum"`
 }
@@ -66,16 +68,13 @@ func (m *ChainManifest) encode() ([]byte, error) {
 
 func decodeChainManifest(b []byte) (*ChainManifest, error) {
 	m := &ChainManifest{}
-	if err := json.Unmarshal(b, m); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrManifest, err)
-	}
-	if m.Format != ManifestFormat {
-		return nil, fmt.Errorf("%w: it uses format %d, but this version reads format %d; update sheaf", ErrManifest, m.Format, ManifestFormat)
+	if err := unmarshalManifest(b, m); err != nil {
+		return nil, err
 	}
 	if want, err := m.encode(); err != nil || !bytes.Equal(b, want) {
 		return nil, fmt.Errorf("%w: checksum mismatch: the file was modified", ErrManifest)
 	}
-	return m, nil
+	return m, checkStatement(m.Statement)
 }
 
 func readChainManifest(root *os.Root) (*ChainManifest, error) {
@@ -154,6 +153,7 @@ func (f *ChainFolder) inspect(d *folder) error {
 		return isScratch(name) || slices.Contains([]string{chainManifestName, chainSpecName, stepsName, resultName, earlierName}, name)
 	})
 	m := &f.Manifest
+	m.Statement = nextStatement(old.Statement, m.Statement)
 	if err != nil || old.Cluster == m.Cluster && (old.Chain == m.Chain || m.Cluster == task.ClusterID{} && old.Name == m.Name) {
 		return err
 	}
@@ -166,6 +166,16 @@ func (f *ChainFolder) Close() { f.writing.close() }
 // JobDir is the folder of a step's job in a round, counted from 1.
 func (f *ChainFolder) JobDir(step int, round uint32) string {
 	return filepath.Join(f.Dir, filepath.FromSlash(roundFolder(&f.Chain.Steps[step], round)))
+}
+
+// JobDirs returns the directories of all jobs that the manifest lists, each after those whose results it read.
+func (f *ChainFolder) JobDirs() (dirs []string) {
+	for i, s := range f.Manifest.Steps {
+		for k := range s.Rounds {
+			dirs = append(dirs, f.JobDir(i, uint32(k+1)))
+		}
+	}
+	return dirs
 }
 
 // Add notes that the next job of a step is in its folder.
@@ -213,7 +223,7 @@ func (f *ChainFolder) CopyTo(ctx context.Context, dir string, addMore func(to *C
 	if old, err := ReadChainFolder(dir); err == nil && old.Manifest.Chain != m.Chain {
 		return fmt.Errorf("%w: %s holds the results of chain %s; choose a new directory", ErrFolder, dir, old.Manifest.Chain)
 	}
-	to, err := CreateChainFolder(dir, ChainManifest{Cluster: m.Cluster, Chain: m.Chain, Project: m.Project}, f.Chain)
+	to, err := CreateChainFolder(dir, ChainManifest{Cluster: m.Cluster, Chain: m.Chain, Project: m.Project, Statement: m.Statement}, f.Chain)
 	if err != nil {
 		return err
 	}

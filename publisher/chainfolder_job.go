@@ -2,7 +2,6 @@ package publisher
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -24,9 +23,9 @@ type JobFolder struct {
 	Spec     *task.JobSpec
 	Failure  string // how the first task ended that did not end with 0; "" where there is none
 
-	results   map[uint64]outcome     // of the last level, as they were released
-	corrected map[uint64]ErratumLine // of the last level
-	places    map[task.Digest]place  // of their outputs
+	results   map[uint64]outcome    // of the last level, as they were released
+	corrected map[uint64]outcome    // the right ones, where there are errata
+	places    map[task.Digest]place // of their outputs
 
 	salvaged    bool    // the results are those of a cancelled job's tasks, instead of its last level
 	provisional taskSet // the salvaged results that are not final
@@ -36,12 +35,6 @@ type JobFolder struct {
 type outcome struct {
 	exit  task.Exit
 	files task.OutputList
-}
-
-// place is where an output lies in a fetched folder.
-type place struct {
-	name   string
-	offset int64
 }
 
 // ReadJobFolder reads a folder that a fetch has finished.
@@ -60,10 +53,10 @@ func readJobFolder(dir string, salvage bool) (*JobFolder, error) {
 		return nil, err
 	}
 	v := verifier{root: root, report: &Report{}}
-	j := &JobFolder{Dir: dir, Manifest: m, Spec: v.specification(m), results: map[uint64]outcome{}, corrected: map[uint64]ErratumLine{}, places: map[task.Digest]place{}}
+	j := &JobFolder{Dir: dir, Manifest: m, Spec: v.specification(m), results: map[uint64]outcome{}, corrected: map[uint64]outcome{}, places: map[task.Digest]place{}}
 	j.salvaged = salvage && Cancelled.Is(m.State) && !m.Refuted && !m.onlyReduced()
 	if err = v.report.err(); err == nil {
-		err = cmp.Or(j.readProvisional(root), j.readResults(root), j.readErrata(root))
+		err = cmp.Or(j.readProvisional(root), j.readResults(root))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
@@ -84,57 +77,47 @@ func (j *JobFolder) readProvisional(root *os.Root) error {
 	}
 	return readResults(root, provisionalLinesName, j.Spec.Count(0), func(l *ResultLine) error {
 		j.provisional.add(l.Index)
-		j.keep(l, &outputs{folder: provisionalFolder})
+		j.keep(storedIn(provisionalFolder(l.Index), l), j.results)
 		return nil
 	})
 }
 
-// keep records a result, and where its outputs are.
-func (j *JobFolder) keep(l *ResultLine, o *outputs) {
-	j.results[l.Index] = outcome{l.Exit, l.Files}
-	for _, f := range l.Files {
-		j.places[f.Digest] = o.next(l.Index, &f)
+// keep records a result in a map, and where its outputs are.
+func (j *JobFolder) keep(r stored, in map[uint64]outcome) {
+	in[r.Index] = outcome{r.Exit, r.Files}
+	for k, f := range r.Files {
+		j.places[f.Digest] = r.places[k]
 	}
 }
 
-func (j *JobFolder) readResults(root *os.Root) (err error) {
-	all := outputsOf(j.Spec.Collect, j.lastLevel()+1, false)
-	last := all[len(all)-1]
-	for level := uint8(0); level <= last.level && err == nil; level++ {
-		err = readResults(root, resultsName(level), j.Spec.Count(level), func(l *ResultLine) error {
-			if l.Exit != 0 && j.Failure == "" {
-				j.Failure = cmp.Or(l.Why, l.Exit.String())
+func (j *JobFolder) readResults(root *os.Root) error {
+	for level := range j.lastLevel() + 1 {
+		err := eachStored(root, j.Manifest, j.Spec, level, func(original, right stored) error {
+			if right.Exit != 0 && j.Failure == "" {
+				j.Failure = cmp.Or(right.Why, right.Exit.String())
 			}
-			if level == last.level {
-				j.keep(l, &last)
+			if level < j.lastLevel() {
+				return nil
+			}
+			j.keep(original, j.results)
+			if right.ResultLine != original.ResultLine {
+				j.keep(right, j.corrected)
 			}
 			return nil
 		})
-	}
-	return err
-}
-
-func (j *JobFolder) readErrata(root *os.Root) error {
-	if j.Manifest.Errata == nil {
-		return nil
-	}
-	return readErrata(root, j.Spec, j.lastLevel(), func(e ErratumLine) error {
-		j.corrected[e.Index] = e
-		for _, f := range e.Files {
-			j.places[f.Digest] = place{name: errataFolder(e.Level, e.Index) + "/" + f.Name}
+		if err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // Result is what the job gives to others, with the right results where there are errata.
 func (j *JobFolder) Result() *task.JobResult { return j.resultWith(j.corrected) }
 
-func (j *JobFolder) resultWith(errata map[uint64]ErratumLine) *task.JobResult {
+func (j *JobFolder) resultWith(errata map[uint64]outcome) *task.JobResult {
 	results := maps.Clone(j.results)
-	for i, e := range errata {
-		results[i] = outcome{e.Now.Exit, e.Files}
-	}
+	maps.Copy(results, errata)
 	r := &task.JobResult{Tasks: j.Spec.Count(j.lastLevel())}
 	for _, i := range slices.Sorted(maps.Keys(results)) {
 		if results[i].exit == 0 {
@@ -149,7 +132,7 @@ func (j *JobFolder) resultWith(errata map[uint64]ErratumLine) *task.JobResult {
 func (j *JobFolder) rowFiles(row *table.Row) (files task.OutputList, ok bool) {
 	r, found := j.results[row.Task]
 	if e, corrected := j.corrected[row.Task]; corrected {
-		r, found = outcome{e.Now.Exit, e.Files}, true
+		r = e
 	}
 	if !row.Spec.Packed() {
 		return r.files, found && r.exit == 0
@@ -176,50 +159,37 @@ func (m *Manifest) roots() task.RoundRoots {
 
 // Blob is a file of Result.
 func (j *JobFolder) Blob(in task.Input) Blob {
-	return j.blobAt(j.places[in.Blob], in)
+	return j.places[in.Blob].blob(j.Dir, task.OutputFile{Name: in.Path, Size: in.Size, Digest: in.Blob})
 }
 
-func (j *JobFolder) blobAt(at place, in task.Input) Blob {
-	path := filepath.Join(j.Dir, filepath.FromSlash(at.name))
-	return Blob{Digest: in.Blob, Size: in.Size, What: in.Path, File: path, open: func(context.Context) (io.ReadCloser, error) {
-		file, _, err := openLocal(path)
-		if err != nil {
-			return nil, err
-		}
-		return fileSection{io.NewSectionReader(file, at.offset, in.Size), file}, nil
-	}}
-}
-
-// EachResult calls fn for a level's final results in task order. The outputs are those in the
+// EachResult calls fn for a level's final results in task order, with errata applied. The outputs are those in the
 // result's list, or nil if the directory does not hold the level's outputs.
 func (j *JobFolder) EachResult(level uint8, fn func(l *ResultLine, outputs []Blob)) error {
+	return j.each(level, func(_, right stored) stored { return right }, fn)
+}
+
+// EachOriginal is like EachResult, for the results as they were released. These are the ones that the roots cover.
+func (j *JobFolder) EachOriginal(level uint8, fn func(l *ResultLine, outputs []Blob)) error {
+	return j.each(level, func(original, _ stored) stored { return original }, fn)
+}
+
+func (j *JobFolder) each(level uint8, choose func(original, right stored) stored, fn func(*ResultLine, []Blob)) error {
 	root, err := fsutil.OpenFolder(j.Dir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	all := outputsOf(j.Spec.Collect, j.Spec.Levels(), j.Manifest.onlyReduced())
-	held := slices.IndexFunc(all, func(o outputs) bool { return o.level == level })
-	return readResults(root, resultsName(level), j.Spec.Count(level), func(l *ResultLine) error {
+	return eachStored(root, j.Manifest, j.Spec, level, func(original, right stored) error {
+		r := choose(original, right)
 		var blobs []Blob
-		for k := 0; k < len(l.Files) && held >= 0; k++ {
-			blobs = append(blobs, j.blobAt(all[held].next(l.Index, &l.Files[k]), task.Input{Size: l.Files[k].Size}))
+		if j.Manifest.holds(level) {
+			for k, f := range r.Files {
+				blobs = append(blobs, r.places[k].blob(j.Dir, f))
+			}
 		}
-		fn(l, blobs)
+		fn(r.ResultLine, blobs)
 		return nil
 	})
-}
-
-// Index returns the pages of a table's index that the directory holds. Their names are their digests.
-func (j *JobFolder) Index() (pages []Blob) {
-	entries, _ := os.ReadDir(filepath.Join(j.Dir, indexName)) // most jobs have none
-	for _, e := range entries {
-		digest, err := task.ParseDigest(e.Name())
-		if info, missing := e.Info(); cmp.Or(err, missing) == nil {
-			pages = append(pages, j.blobAt(place{name: indexName + "/" + e.Name()}, task.Input{Blob: digest, Size: info.Size()}))
-		}
-	}
-	return pages
 }
 
 // Remarks is the beginning of what the last task of the job's reduction wrote to its standard error.

@@ -21,6 +21,13 @@ type FetchOptions struct {
 	// reduction.
 	OnlyReduced bool
 
+	// WithoutInputs leaves out the programs and inputs, which only recomputing needs.
+	WithoutInputs bool
+
+	// Statement, if not nil, is stored as what is known about the results. If the directory already says that they are
+	// wrong, only a statement that is Checked changes that.
+	Statement *protocol.Statement
+
 	// Parallel is how many outputs are fetched at once; 0 means 8.
 	Parallel int
 
@@ -99,6 +106,9 @@ func newFetcher(ctx context.Context, source Source, job task.JobID, o FetchOptio
 	if f.parallel < 1 {
 		f.parallel = defaultParallel
 	}
+	if err := checkStatement(o.Statement); err != nil {
+		return nil, err
+	}
 	cluster, err := source.Cluster(ctx)
 	if err != nil {
 		return nil, err
@@ -122,9 +132,8 @@ func newFetcher(ctx context.Context, source Source, job task.JobID, o FetchOptio
 		Format: ManifestFormat, Cluster: cluster, Job: job, Name: f.spec.Name, Project: f.view.Project, Publisher: f.view.Publisher,
 		State: cleanText(f.view.State), Outputs: OutputsAll, SpecDigest: task.Sum(f.specRaw), Spec: newSpecText(f.spec),
 	}
-	if f.view.Refuted() {
-		f.manifest.refute()
-	}
+	f.manifest.Statement = o.Statement
+	f.manifest.Refuted = o.Statement.Is(protocol.SampleRefuted) || f.view.Refuted() && !o.Statement.Checked()
 	if o.OnlyReduced {
 		f.manifest.Outputs = OutputsReduced
 	}

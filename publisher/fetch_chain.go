@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,14 +22,14 @@ type FetchedChain struct {
 // FetchChain is Fetch for a chain, as a view shows it: each job that has begun gets a folder of its own.
 // options.OnlyReduced holds for the jobs that have a reduction. fetched is called after each job.
 func FetchChain(ctx context.Context, source Source, view *protocol.JobView, chain *task.Chain, dir string, options FetchOptions, fetched func(done, all uint64)) (*FetchedChain, error) {
-	if err := checkChainView(view, chain); err != nil {
+	if err := cmp.Or(checkChainView(view, chain), checkStatement(options.Statement)); err != nil {
 		return nil, err
 	}
 	cluster, err := source.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	folder, err := CreateChainFolder(dir, ChainManifest{Cluster: cluster, Chain: view.Job, Project: view.Project}, chain)
+	folder, err := CreateChainFolder(dir, ChainManifest{Cluster: cluster, Chain: view.Job, Project: view.Project, Statement: options.Statement}, chain)
 	if err != nil {
 		return nil, err
 	}
@@ -40,6 +41,7 @@ func FetchChain(ctx context.Context, source Source, view *protocol.JobView, chai
 	var lost error
 	for i, s := range view.Chain.Steps {
 		own := options
+		own.Statement, own.WithoutInputs = nil, true // the chain's directory has them
 		own.OnlyReduced = options.OnlyReduced && chain.Steps[i].Job.Reduce != nil
 		for k, r := range s.Rounds {
 			f, err := Fetch(ctx, source, r.Job, folder.JobDir(i, uint32(k+1)), own)

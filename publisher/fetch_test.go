@@ -62,27 +62,6 @@ func tree(t *testing.T, dir string) map[string]string {
 	return files
 }
 
-func TestAFolderStaysRefutedUntilTheClusterSaysOtherwise(t *testing.T) {
-	j, dir := newFakeJob(t, 3, 0, task.CollectFiles), t.TempDir()
-	for k, step := range []struct {
-		sample  *protocol.Statement
-		refuted bool
-		format  int
-	}{
-		{nil, false, 1},
-		{&protocol.Statement{State: protocol.SampleRefuted}, true, 2},
-		{nil, true, 2},
-		{&protocol.Statement{State: protocol.SampleUncertified}, true, 2},
-		{&protocol.Statement{State: protocol.SampleCertified}, false, 1},
-	} {
-		j.view = func(v *protocol.JobView) { v.Sample = step.sample }
-		mustFetch(t, j, dir, publisher.FetchOptions{})
-		if r := mustVerify(t, dir, publisher.VerifyOptions{}); r.Refuted != step.refuted || r.Manifest.Format != step.format {
-			t.Errorf("fetch %d: refuted is %v in format %d, want %v in format %d", k, r.Refuted, r.Manifest.Format, step.refuted, step.format)
-		}
-	}
-}
-
 func TestFetchCountsFailedReductions(t *testing.T) {
 	j := newFakeJob(t, 5, 2, task.CollectFiles)
 	j.levels[1][0] = output{failed: true}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
-	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -83,8 +82,8 @@ func (f *fetcher) inspect(d *folder) error {
 	err = d.holdsOnly(func(name string) bool {
 		return ownName.MatchString(name) && (name != TableName || m.Spec.Collect == task.CollectTable)
 	})
-	if m.Refuted && !f.view.Sample.Is(protocol.SampleCertified) { // the cluster may not have recorded the mismatch
-		f.manifest.refute()
+	if now := f.manifest; m.Refuted && !cmp.Or(now.Statement, f.view.Sample).Checked() {
+		now.Refuted, now.Statement = true, nextStatement(m.Statement, now.Statement)
 	}
 	return cmp.Or(err, f.mayWrite(m))
 }
@@ -304,35 +303,3 @@ func keyName(epoch uint32) string { return fmt.Sprintf("%s/%d.tlog-proof", keysN
 
 // ownName tells the names that only Fetch uses at the top of a folder.
 var ownName = lazyregexp.New(`^(manifest\.json|spec\.bin|results-[0-9]{1,3}\.ndjson|tasks|reduced|sheaves|keys|index|unchecked|sheaf\.lock|table\.csv|(errata|provisional)(\.ndjson)?|stdout|stdout\.part|\.lock|\.parts)$`)
-
-// outputs says where the files of one level lie in a folder.
-type outputs struct {
-	level  uint8
-	concat bool // standard outputs are segments of one file
-	folder func(index uint64) string
-	offset int64 // of the next standard output in the file of all
-}
-
-// next returns where an output lies. It must be called once for each standard output, in task order.
-func (o *outputs) next(index uint64, f *task.OutputFile) place {
-	if !o.inStdout(f) {
-		return place{name: o.folder(index) + "/" + f.Name}
-	}
-	o.offset += f.Size
-	return place{stdoutName, o.offset - f.Size}
-}
-
-// outputsOf are the levels whose outputs a folder holds.
-func outputsOf(collect task.Collect, levels uint8, onlyReduced bool) []outputs {
-	var all []outputs
-	if !onlyReduced {
-		all = append(all, outputs{level: 0, concat: collect == task.CollectConcat, folder: taskFolder})
-	}
-	if levels > 1 {
-		all = append(all, outputs{level: levels - 1, folder: func(uint64) string { return reducedName }})
-	}
-	return all
-}
-
-// inStdout reports whether an output is a segment of the one file.
-func (o *outputs) inStdout(f *task.OutputFile) bool { return o.concat && f.Name == task.OutputStdout }

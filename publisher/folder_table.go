@@ -63,28 +63,23 @@ func readJobTable(dir string, r table.Reader) (t table.Table, m *Manifest, err e
 // tableOf fills the rows of a table from a folder. Corrected results replace those that turned out to be wrong.
 func tableOf(ctx context.Context, root *os.Root, m *Manifest, spec *task.JobSpec, reader table.Reader) (table.Table, error) {
 	rows, err := table.Rows(m.Job, spec, func(d task.Digest) ([]byte, error) { return readIndex(root, d) })
-	fill := func(index uint64, result table.Result, files task.OutputList, o *outputs) error {
-		return reader.ReadTask(table.OfTask(rows, index), result, files, func(k int) (io.Reader, error) {
-			at := o.next(index, &files[k])
-			file, err := openRegular(root, at.name)
-			return fileSection{io.NewSectionReader(file, at.offset, files[k].Size), file}, err
-		})
+	if err != nil {
+		return table.Table{}, err
 	}
-	results := func(name string, o outputs) error {
-		return readResults(root, name, spec.Count(0), func(l *ResultLine) error {
-			result := table.Result{Exit: l.Exit, Why: l.Why, Provisional: name == provisionalLinesName}
-			return cmp.Or(ctx.Err(), fill(l.Index, result, l.Files, &o))
-		})
+	fill := func(r stored, provisional bool) error {
+		result := table.Result{Exit: r.Exit, Why: r.Why, Provisional: provisional}
+		return cmp.Or(ctx.Err(), reader.ReadTask(table.OfTask(rows, r.Index), result, r.Files, func(k int) (io.Reader, error) {
+			file, err := openRegular(root, r.places[k].name)
+			return fileSection{io.NewSectionReader(file, r.places[k].offset, r.Files[k].Size), file}, err
+		}))
 	}
-	if err == nil && m.Provisional != nil {
-		err = results(provisionalLinesName, outputs{folder: provisionalFolder})
+	if m.Provisional != nil {
+		err = readResults(root, provisionalLinesName, spec.Count(0), func(l *ResultLine) error {
+			return fill(storedIn(provisionalFolder(l.Index), l), true)
+		})
 	}
 	if err == nil {
-		err = results(resultsName(0), outputsOf(spec.Collect, 1, false)[0])
-	}
-	if err == nil && m.Errata != nil {
-		right := &outputs{folder: func(i uint64) string { return errataFolder(0, i) }}
-		err = readErrata(root, spec, 0, func(e ErratumLine) error { return fill(e.Index, table.Result{Exit: e.Now.Exit}, e.Files, right) })
+		err = eachStored(root, m, spec, 0, func(_, right stored) error { return fill(right, false) })
 	}
 	return table.Table{Rows: rows}, err
 }
@@ -111,13 +106,26 @@ func readIndex(root *os.Root, d task.Digest) ([]byte, error) {
 }
 
 // readParameters reads all blobs that have parameters of a job's tasks. Only a job that is split by a table has any.
-func readParameters(spec *task.JobSpec, read table.Blobs) (err error) {
-	for i := uint64(0); spec.Split.Kind == task.SplitTable && err == nil && i < spec.Count(0); i++ {
-		if i == 0 || spec.PageOf(0, i) != spec.PageOf(0, i-1) {
-			_, err = read.Page(spec, i)
+func readParameters(spec *task.JobSpec, read table.Blobs) error {
+	if spec.Split.Kind != task.SplitTable {
+		return nil
+	}
+	for _, i := range firstOfEachPage(spec) {
+		if _, err := read.Page(spec, i); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
+}
+
+// firstOfEachPage returns one task for each page of the split's index that the job uses.
+func firstOfEachPage(spec *task.JobSpec) (tasks []uint64) {
+	for i := range spec.Count(0) {
+		if i == 0 || spec.PageOf(0, i) != spec.PageOf(0, i-1) {
+			tasks = append(tasks, i)
+		}
+	}
+	return tasks
 }
 
 // ManifestTable describes table.csv.
@@ -214,19 +222,6 @@ func (f *ChainFolder) Table(r table.Reader) (t table.Table, rounds bool, err err
 		}
 	}
 	return r.Rounds(all), true, err
-}
-
-// Refuted reports whether one of the chain's readable jobs is known to have wrong results. That includes a job with
-// errata, since those do not reach the jobs that have already read its results.
-func (f *ChainFolder) Refuted() bool {
-	for i, s := range f.Manifest.Steps {
-		for k := range s.Rounds {
-			if m, _, err := manifestIn(f.JobDir(i, uint32(k+1))); err == nil && (m.Refuted || m.Errata != nil) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // shownStep returns the step whose table stands for the chain. That is the last step, unless a local run has stopped at

@@ -15,11 +15,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// ManifestFormat is the version of the folder's format, unless Manifest.Refuted is set.
-const ManifestFormat = 1
-
-// refutedFormat adds Manifest.Refuted. Older programs refuse it, instead of showing wrong results without a warning.
-const refutedFormat = 2
+// ManifestFormat is the format of the directories that this version writes. It reads all earlier ones too.
+const ManifestFormat = 3
 
 // maxManifest is in bytes: a specification of protocol.MaxSpec is at most six times as long as JSON.
 const maxManifest = 4 << 20
@@ -60,6 +57,9 @@ type Manifest struct {
 	// Refuted is set if, when the job was fetched, a referee had stopped it or found wrong results that were not corrected.
 	Refuted bool `json:"refuted,omitempty"`
 
+	// Statement is what the directory's author knew about the results. A chain's jobs have none. Read it with Known.
+	Statement *protocol.Statement `json:"statement,omitempty"`
+
 	// Checksum is the SHA-256 of the manifest with 64 zeros in its place.
 	Checksum string `json:"checksum"`
 }
@@ -81,8 +81,6 @@ type ManifestEvidence struct {
 	Root   task.Digest `json:"root,omitzero"`     // over the digests of its sheaves; missing where there is none yet
 	LogKey string      `json:"log_key,omitempty"` // of the public log that has the keys of lots; missing where none was needed
 }
-
-func (m *Manifest) refute() { m.Format, m.Refuted = refutedFormat, true }
 
 // Complete reports whether every task of every level has its result.
 func (m *Manifest) Complete() bool {
@@ -127,21 +125,9 @@ func encodeJSON(v any) ([]byte, error) {
 
 // decodeManifest reads a manifest. damaged: it was read, but its bytes were changed; err: it cannot be read.
 func decodeManifest(b []byte) (m *Manifest, damaged, err error) {
-	var probe struct {
-		Format int `json:"format"`
-	}
-	if err := json.Unmarshal(b, &probe); err != nil {
-		return nil, nil, fmt.Errorf("%w: %w", ErrManifest, err)
-	}
-	if probe.Format > refutedFormat {
-		return nil, nil, fmt.Errorf("%w: it uses format %d, but this version reads format %d; update sheaf", ErrManifest, probe.Format, refutedFormat)
-	}
 	m = &Manifest{}
-	if err := json.Unmarshal(b, m); err != nil {
-		return nil, nil, fmt.Errorf("%w: %w", ErrManifest, err)
-	}
-	if m.Format < ManifestFormat {
-		return nil, nil, fmt.Errorf("%w: it uses format %d, expected %d", ErrManifest, m.Format, ManifestFormat)
+	if err := unmarshalManifest(b, m); err != nil {
+		return nil, nil, err
 	}
 	want, err := m.encode()
 	if err != nil {
@@ -150,7 +136,28 @@ func decodeManifest(b []byte) (m *Manifest, damaged, err error) {
 	if !bytes.Equal(b, want) {
 		damaged = errors.New("checksum mismatch")
 	}
-	return m, damaged, m.check()
+	return m, damaged, cmp.Or(m.check(), checkStatement(m.Statement))
+}
+
+// unmarshalManifest decodes the manifest of a job or a chain, if this version knows its format.
+func unmarshalManifest(b []byte, manifest any) error {
+	var probe struct {
+		Format int `json:"format"`
+	}
+	err := json.Unmarshal(b, &probe)
+	switch {
+	case err != nil:
+	case probe.Format > ManifestFormat:
+		err = fmt.Errorf("it uses format %d, but this version reads format %d; update sheaf", probe.Format, ManifestFormat)
+	case probe.Format < 1:
+		err = errors.New("it does not state its format")
+	default:
+		err = json.Unmarshal(b, manifest)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrManifest, err)
+	}
+	return nil
 }
 
 // check refuses what contradicts itself.

@@ -55,7 +55,7 @@ func Verify(ctx context.Context, dir string, options VerifyOptions) (*Report, er
 		v.report.add(manifestName, "the fetch into this directory failed or was interrupted; run the fetch again to resume")
 	}
 	if err == nil {
-		v.report.Manifest, v.report.Refuted = m, m.Refuted
+		v.report.Manifest, v.report.Refuted = m, m.Known().State == protocol.SampleRefuted
 	}
 	if err == nil && m.Finished {
 		if err := v.run(ctx, m, options); err != nil {

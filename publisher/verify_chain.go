@@ -231,7 +231,7 @@ func (v *chainVerifier) readBy(job *JobFolder, s *task.Step, previous *link) (re
 func (j *JobFolder) asRead(name string, read []task.Input) (result *task.JobResult, stale bool) {
 	right, known := j.Result(), maps.Clone(j.corrected)
 	files := right.ResultFiles(name)
-	maps.DeleteFunc(known, func(index uint64, _ ErratumLine) bool {
+	maps.DeleteFunc(known, func(index uint64, _ outcome) bool {
 		dir := task.ResultsDir + "/" + name + "/"
 		if right.Tasks > 1 {
 			dir += task.ReduceInputDir(index) + "/"

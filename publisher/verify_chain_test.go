@@ -50,12 +50,17 @@ func (c *fakeChain) Job(ctx context.Context, id task.JobID) (protocol.JobView, e
 
 func (c *fakeChain) fetch(t *testing.T, dir string) {
 	t.Helper()
+	c.fetchWith(t, dir, publisher.FetchOptions{})
+}
+
+func (c *fakeChain) fetchWith(t *testing.T, dir string, options publisher.FetchOptions) {
+	t.Helper()
 	step := protocol.StepView{Name: "train"}
 	for _, j := range c.rounds {
 		step.Rounds = append(step.Rounds, protocol.RoundView{Job: j.id})
 	}
 	view := protocol.JobView{Job: task.JobID{9}, Project: "examples", State: "done", Chain: &protocol.ChainView{Steps: []protocol.StepView{step}}}
-	if _, err := publisher.FetchChain(t.Context(), c, &view, &c.chain, dir, publisher.FetchOptions{}, func(uint64, uint64) {}); err != nil {
+	if _, err := publisher.FetchChain(t.Context(), c, &view, &c.chain, dir, options, func(uint64, uint64) {}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -116,8 +121,8 @@ func TestErrataRefuteAChainsFolder(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f.Refuted() != corrected {
-			t.Errorf("refuted is %v, want %v", f.Refuted(), corrected)
+		if known := f.Known(); known.Is(protocol.SampleRefuted) != corrected {
+			t.Errorf("the results are %s, want refuted: %v", known, corrected)
 		}
 	}
 }

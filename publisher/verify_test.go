@@ -271,7 +271,7 @@ func TestVerifyOfNoFolder(t *testing.T) {
 			t.Errorf("%s: got %v, want ErrManifest", d, err)
 		}
 	}
-	for _, content := range []string{"", "{}", "[", `{"format":2}`, `{"format":3}`, strings.Repeat(" ", 5<<20)} {
+	for _, content := range []string{"", "{}", "[", `{"format":2}`, `{"format":3}`, `{"format":4}`, strings.Repeat(" ", 5<<20)} {
 		if err := os.WriteFile(filepath.Join(dir, "manifest.json"), []byte(content), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -336,7 +336,7 @@ func TestTheLongestLine(t *testing.T) {
 func FuzzManifest(f *testing.F) {
 	j := newFakeJob(f, 2, 2, "")
 	dir := f.TempDir()
-	if _, err := fetch(j, dir, publisher.FetchOptions{}); err != nil {
+	if _, err := fetch(j, dir, publisher.FetchOptions{Statement: certified}); err != nil {
 		f.Fatal(err)
 	}
 	b, err := os.ReadFile(filepath.Join(dir, "manifest.json"))
@@ -353,6 +353,7 @@ func FuzzManifest(f *testing.F) {
 			}
 			return
 		}
+		_ = m.Known().String() // it must neither panic nor loop
 		again, err := m.Encode()
 		if err != nil || bytes.Equal(again, b) != (damaged == nil) {
 			t.Errorf("damaged: %v, and it encodes as %s, %v", damaged, again, err)

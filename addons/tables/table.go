@@ -8,6 +8,7 @@ import (
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
 	"github.com/sheafgrid/sheaf/publisher/table"
@@ -97,7 +98,7 @@ func (p *Printer) FinishChain(f *publisher.ChainFolder, told bool) error {
 	if err != nil {
 		return err
 	}
-	if f.Refuted() {
+	if f.Known().State == protocol.SampleRefuted {
 		p.a.Warn(cli.RefutedText)
 	}
 	p.rounds, p.told = rounds, rounds && told

@@ -57,6 +57,7 @@ func openChain(plan *publisher.ChainPlan, o Options) (c *Chain, err error) {
 	c = &Chain{plan: plan, private: !o.id.IsZero(), ends: map[string]*publisher.JobFolder{}}
 	sum := task.Sum(protocol.EncodeChain(&plan.Chain))
 	m := publisher.ChainManifest{Chain: cmp.Or(o.id, task.JobID(sum[:])), Project: cmp.Or(plan.Project, "local")}
+	m.Statement = &protocol.Statement{State: protocol.SampleLocal}
 	journals, dir := userdir.Work("runs"), o.ChainDir
 	if c.private {
 		dir = filepath.Join(journals, chainPrefix+o.id.String())

@@ -42,6 +42,9 @@ func (j *Job) Save(ctx context.Context, dir string) error {
 }
 
 func (j *Job) fetch(ctx context.Context, dir string, options publisher.FetchOptions) error {
+	if j.round.Step == nil { // otherwise the chain has the statement
+		options.Statement = &protocol.Statement{State: protocol.SampleLocal, Tasks: j.Spec.Count(0)}
+	}
 	s := j.snapshot()
 	if _, err := publisher.Fetch(ctx, s, j.ID, dir, options); err != nil {
 		return err

@@ -303,7 +303,11 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder)
 	if f.SpecChecked, err = checkSpec(m.Job, v.Salt, protocol.EncodeSpec(folder.Spec)); err != nil {
 		return f, err
 	}
-	r.Offer(folder.Index())
+	inputs, err := folder.Inputs()
+	if err != nil {
+		return f, err
+	}
+	r.Offer(inputs)
 	j := r.newJob(m.Job, folder.Spec, r.folderResults(folder))
 	for level := range j.spec.Levels() {
 		x, err := (&sampler{job: j, level: level}).sampleIfAble(ctx, &budget{}, 0)

@@ -112,14 +112,18 @@ func (r *Repair) offer(d task.Digest, body io.Reader) error {
 // searchResults finds the blobs that are not files of their own in a fetched directory: lists of outputs, and standard
 // outputs that were concatenated.
 func (r *Repair) searchResults(ctx context.Context, dir string) {
+	offer := func(l *publisher.ResultLine, outputs []publisher.Blob) {
+		list := l.Files.Encode()
+		r.add(ctx, source{open: func(context.Context) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(list)), nil }})
+		for _, b := range outputs {
+			r.add(ctx, source{open: b.Open})
+		}
+	}
 	job, err := publisher.ReadJobFolder(dir)
 	for level := uint8(0); err == nil && level < job.Spec.Levels(); level++ {
-		err = job.EachResult(level, func(l *publisher.ResultLine, outputs []publisher.Blob) {
-			list := l.Files.Encode()
-			r.add(ctx, source{open: func(context.Context) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(list)), nil }})
-			for _, b := range outputs {
-				r.add(ctx, source{open: b.Open})
-			}
-		})
+		err = job.EachOriginal(level, offer)
+		if err == nil && job.Manifest.Errata != nil {
+			err = job.EachResult(level, offer)
+		}
 	}
 }
