@@ -112,7 +112,11 @@ func (s *Trust) filter(slot uint32) (judged bool) {
 		return true
 	}
 	if s.work.spotChecked(stage) {
-		s.drawCheck(slot, h.Streak)
+		streak := h.Streak
+		if s.work.outvoted(stage, a.Host) {
+			streak = 0
+		}
+		s.drawCheck(slot, streak)
 		if h.Streak >= validation.Experienced {
 			s.work.setVeteran(stage, s.cluster.Now)
 		}
@@ -271,7 +275,7 @@ func (s *Trust) ReviewsDue(c *Review, now task.Millis) int {
 	if c.Newcomers && x.Veteran != 0 || s.needsSelfChecks(c) {
 		pages = max(pages, 1)
 	}
-	return max(int(pages), len(s.overdue(c, now, 1)))
+	return max(int(pages), x.Rechecks, len(s.overdue(c, now, 1)))
 }
 
 // needsSelfChecks reports whether an examination has nobody left but the volunteers whose results it is about.
@@ -318,6 +322,10 @@ func (s *Trust) review(c *Review) {
 	}
 	if s.needsSelfChecks(c) {
 		s.work.allowSelfChecks(c.Stage)
+		return
+	}
+	if s.work.stages.At(c.Stage).Sampling.Rechecks > 0 { // skipping checks meanwhile could undo this work for ever
+		s.recheck(c.Stage)
 		return
 	}
 	for _, i := range s.overdue(c, s.cluster.Now, redrawnAtOnce) {

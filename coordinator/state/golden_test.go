@@ -104,7 +104,7 @@ func (c *chaos) refereedJob(first byte) {
 		j.compute(i, right, liar)
 	}
 	confirmAll()
-	if job, _ = c.s.Job(n); job.Wrong != 1 || job.Attempts > 50 {
+	if job, _ = c.s.Job(n); job.Wrong != 1 || c.version == 4 && job.Attempts > 50 {
 		c.t.Fatalf("%d of %d attempts were outvoted; want one, and some unconfirmed results", job.Wrong, job.Attempts)
 	}
 	j.attend(protocol.MaxStay)

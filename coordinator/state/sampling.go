@@ -35,6 +35,10 @@ type Sampling struct {
 	Doubted     bool                  `msgpack:"d,omitempty"` // a referee has contradicted a final result
 	// Contradicted lists up to protocol.MaxRulings of those results. It is replaced, but never modified.
 	Contradicted []uint64 `msgpack:"x,omitempty"`
+	// Outvoted lists the hosts that have lost a vote, oldest first. It is replaced, but never modified.
+	Outvoted []task.HostID `msgpack:"l,omitempty" since:"5"`
+	// Rechecks counts the hosts at the end of Outvoted whose earlier results are yet to be reopened.
+	Rechecks int `msgpack:"r,omitempty" since:"5"`
 }
 
 // Sampled reports whether a job is certified by samples. Older jobs keep the rules in the files named legacy.
@@ -191,16 +195,18 @@ func (s *Work) Attended(stage task.StageID, now task.Millis) bool {
 	return s.sampled(stage) && (now-s.cluster.Leapt < until || s.PublisherWaits(s.stages.At(stage).Job, now))
 }
 
-// Held reports whether a chunk must stay provisional, because a referee is going to sample it.
+// Held reports whether a chunk must stay provisional, because a referee is going to sample it, or an outvoted host's
+// results are about to be reopened.
 func (s *Work) Held(stage task.StageID, chunk uint64, now task.Millis) bool {
-	recent := chunk+maxHeldChunks >= chunksOf(s.stages.At(stage).Cursor)
-	return recent && s.jobOf(stage).Of == 0 && !s.certified(stage) && s.Attended(stage, now)
+	st := s.stages.At(stage)
+	recent := chunk+maxHeldChunks >= chunksOf(st.Cursor)
+	return recent && s.jobOf(stage).Of == 0 && !s.certified(stage) && (st.Sampling.Rechecks > 0 || s.Attended(stage, now))
 }
 
 // Complete reports whether every task of a stage has a verdict that no pending check may withdraw.
 func (s *jobTable) Complete(stage task.StageID) bool {
 	st := s.stages.At(stage)
-	return st.Accepted+st.Failed == st.Count && st.Sampling.Undrawn == 0
+	return st.Accepted+st.Failed == st.Count && st.Sampling.Undrawn == 0 && st.Sampling.Rechecks == 0
 }
 
 // RefereedStage finds the stage that a referee's request is about.

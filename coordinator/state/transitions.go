@@ -92,6 +92,7 @@ func (s *Work) settle(slot uint32, accepted validation.Vote) {
 	s.keepClaim(slot, claim)
 	if a.State == AttemptWrong {
 		s.reject(slot)
+		s.noteOutvoted(a.Stage, a.Host)
 	} else {
 		s.grant(a)
 	}

@@ -19,8 +19,9 @@ const (
 // stallsAtOnce bounds the stalled jobs that one review looks into, since each takes a pass over thousands of hosts.
 const stallsAtOnce = 32
 
-// review keeps jobs from waiting for a particular volunteer or referee, and draws further spot checks after a sample has
-// failed. A job that asked for replicas gives them up only if convictions are the cause, and a referee is there to sample it.
+// review keeps jobs from waiting for a particular volunteer or referee, and draws further spot checks after a failed sample
+// or a lost vote. A job that asked for replicas gives them up only if convictions are the cause, and a referee is there to
+// sample it.
 func (s *Sweeper) review(ctx context.Context) (bool, error) {
 	type level struct {
 		state.Review
