@@ -17,6 +17,12 @@ type Scope struct {
 	Project string     `msgpack:"p,omitempty"`
 }
 
+// AllowsNative reports whether the scope's referee may run a project's native programs. Referees check this themselves,
+// instead of running whatever a docket lists.
+func (s Scope) AllowsNative(project string) bool {
+	return !s.Job.IsZero() || s.Project != "" && s.Project == project
+}
+
 // PathDocket is where a referee reads its cases.
 const PathDocket = "/v1/docket" // GET, signed, with ?job= or ?project=: []Case
 

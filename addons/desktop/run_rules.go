@@ -17,6 +17,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
+var errAllNative = errors.New("--allow-native all: native programs must be allowed per project; list the projects that you trust")
+
 // CheckFlags rejects invalid or contradictory flags before anything is written. It rounds --memory up to whole pages.
 func (c *RunCommand) CheckFlags() error {
 	if c.Memory != nil {
@@ -39,7 +41,7 @@ func (c *RunCommand) CheckFlags() error {
 		}
 	}
 	if slices.Contains(c.AllowNative, control.All) {
-		return errors.New("--allow-native all: native programs must be allowed per project; list the projects that you trust")
+		return errAllNative
 	}
 	if slices.ContainsFunc(c.Allow, func(name string) bool { return strings.Contains(name, "@") }) {
 		return errors.New("--allow takes PROJECT@ADDRESS only with --batch; start the client without that project, then run: sheaf client allow PROJECT@ADDRESS")

@@ -186,7 +186,8 @@ func (s *jobTable) PublisherWaits(job task.JobNumber, now task.Millis) bool {
 	return now-s.cluster.Leapt < s.owner(job).Refereeing.Until
 }
 
-// Attended reports whether a referee is present that samples a stage. The cluster's referees run no native programs.
+// Attended reports whether a referee is present that samples a stage. The cluster's referees run native programs only for
+// the projects that they also attend by name.
 func (s *Work) Attended(stage task.StageID, now task.Millis) bool {
 	until := s.registry.projects.At(s.jobOf(stage).Project).Attendance.Until
 	if !s.native(stage) {

@@ -209,6 +209,9 @@ func (h *hearing) open(ctx context.Context) (err error) {
 	if h.level >= j.spec.Levels() {
 		return fmt.Errorf("%w: job %s has no level %d", publisher.ErrAnswer, h.id, h.level)
 	}
+	if h.native(h.level) && !h.scope.AllowsNative(h.view.Project) {
+		return fmt.Errorf("%w: job %s has a native program, which this referee may not run for its project", publisher.ErrAnswer, h.id)
+	}
 	if !h.scope.Job.IsZero() && h.scope.Job != h.id {
 		h.view, err = h.jobView(ctx, h.scope.Job)
 	}
