@@ -137,8 +137,8 @@ type Usage struct {
 	Work    uint64   `json:"work_credits"` // that volunteers earned with them, checks included
 	// Transfer is what bills count: the bytes of inputs that a task reads, for each time that one was handed out.
 	Transfer uint64 `json:"transfer_bytes"`
-	// Disk is what they hold now: results, evidence, and inputs until a day after their end. It is one copy, before
-	// compression, and what several jobs share counts for each.
+	// Disk is what they hold now: results, evidence and inputs. It is one copy, before compression,
+	// and what several jobs share counts for each.
 	Disk       uint64 `json:"disk_bytes"`
 	Unmeasured uint64 `json:"unmeasured_jobs,omitempty"` // from before version 2 of the cluster: their results are missing in Disk
 }

@@ -83,7 +83,7 @@ const LockInput = ".sheaf.lock"
 
 const maxLockBytes = 1 << 20
 
-// Lock returns the job's LockInput, or nil. Unlike other inputs, it is kept for as long as the job's results.
+// Lock returns the job's LockInput, or nil. It is there even if an earlier release has deleted the job's other inputs.
 func (s *JobSpec) Lock() *Input {
 	for i, in := range s.Inputs {
 		if IsImage2(s.Meter) && in.Path == LockInput && in.Size <= maxLockBytes {

@@ -218,7 +218,8 @@ type index struct {
 	list  task.Digest
 	files *task.Table // if the files in its input columns are needed too
 
-	private bool // all of these are stored with the outputs
+	private  bool // all of these are stored with the outputs
+	optional bool // an earlier release may have deleted the list
 }
 
 // withInputs returns the index of a level, for a job whose inputs are needed.
@@ -266,25 +267,20 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 			if private && !s.Forgotten(n) {
 				state.JobPrograms(spec, add)
 			}
-			if !s.NeedsInputs(n, since) {
-				if lock := spec.Lock(); lock != nil && !s.Forgotten(n) {
-					add(lock.Blob)
+			switch {
+			case s.NeedsInputs(n, since):
+				state.InputDigests(spec, add)
+				for _, id := range j.Stages {
+					if st := s.Stage(id); !st.Index.IsZero() {
+						indexes = append(indexes, withInputs(spec, st.Level, st.Index))
+					}
 				}
-				kept := state.KeepsInputs(j, spec) && !s.Forgotten(n)
-				if kept {
-					state.InputDigests(spec, add)
-				}
-				if kept && spec.HasIndex(0) {
-					indexes = append(indexes, withInputs(spec, 0, spec.Split.Index()))
-				} else if state.KeepsIndex(spec) && !s.Forgotten(n) {
-					indexes = append(indexes, index{list: spec.Split.Index(), private: private})
-				}
-				return
-			}
-			state.InputDigests(spec, add)
-			for _, id := range j.Stages {
-				if st := s.Stage(id); !st.Index.IsZero() {
-					indexes = append(indexes, withInputs(spec, st.Level, st.Index))
+			case j.Of == 0 && !s.Forgotten(n): // readers may want to recompute its results
+				state.InputDigests(spec, add)
+				if spec.HasIndex(0) {
+					x := withInputs(spec, 0, spec.Split.Index())
+					x.optional = state.MayLackInputs(j, spec) && !state.KeepsIndex(spec)
+					indexes = append(indexes, x)
 				}
 			}
 		})
@@ -305,9 +301,14 @@ func (c *walk) addIndex(ctx context.Context, l *live, x index) error {
 	to, read := l.files(x.private), c.read.Public.ReadAll
 	if x.private {
 		read = c.read.Outputs.Look
+	} else if x.optional {
+		read = c.read.Public.Look // unlike ReadAll, this starts no audit if the blob is missing
 	}
 	to.add(x.list)
 	list, err := c.readAll(ctx, read, "index", x.list, maxIndexBytes)
+	if x.optional && errors.Is(err, storage.ErrNotFound) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}

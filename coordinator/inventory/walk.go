@@ -250,7 +250,7 @@ func (w *walker) job(ctx context.Context, n task.JobNumber) error {
 	}
 	w = w.forJob(spec)
 	what, spent := fmt.Sprintf("job %s: ", j.ID), j.State != state.JobRunning
-	if err := w.inputs(ctx, spec, what, spent && !state.KeepsInputs(&j, spec)); err != nil {
+	if err := w.inputs(ctx, spec, what, spent && state.MayLackInputs(&j, spec)); err != nil {
 		return err
 	}
 	for level, id := range j.Stages {

@@ -65,18 +65,17 @@ func (s *State) NeedsInputs(n task.JobNumber, since task.Millis) bool {
 	return j.State == JobRunning || j.ended() >= since && !s.Forgotten(n)
 }
 
-// KeepsIndex reports whether the index of a job's split is kept as long as its results: they mean nothing without their
-// parameters, and cannot be reused without their tasks' keys.
-func KeepsIndex(spec *task.JobSpec) bool {
-	return spec.Split.Kind == task.SplitTable || spec.Split.Kind == task.SplitLines && spec.Reuse
+// MayLackInputs reports whether the inputs of a job that has ended may be gone without any damage. An examination keeps
+// none of its own. Other jobs keep theirs as long as their results, but earlier releases deleted them after a day: all
+// of them before cluster version 4, and then those of more than 64 MiB.
+func MayLackInputs(j *Job, spec *task.JobSpec) bool {
+	return j.Of != 0 || !j.Sampled() || j.Rules == sampledSince && protocol.Counted(spec).Inputs > 64<<20
 }
 
-// maxKeptInputs bounds the inputs that stay with a job's results, in bytes.
-const maxKeptInputs = 64 << 20
-
-// KeepsInputs reports whether a job's inputs are kept as long as its results, so that readers can recompute a sample.
-func KeepsInputs(j *Job, spec *task.JobSpec) bool {
-	return j.Sampled() && j.Of == 0 && protocol.Counted(spec).Inputs <= maxKeptInputs
+// KeepsIndex reports whether the index of a job's split is there even if the job MayLackInputs. Results mean nothing
+// without their parameters, and cannot be reused without their tasks' keys.
+func KeepsIndex(spec *task.JobSpec) bool {
+	return spec.Split.Kind == task.SplitTable || spec.Split.Kind == task.SplitLines && spec.Reuse
 }
 
 // InputDigests calls fn for each blob that a job's specification names beside its programs. The pages of a lines index

@@ -140,7 +140,7 @@ func usageOf(v *state.State, n task.JobNumber, now task.Millis) protocol.Usage {
 		return u
 	}
 	u.Disk = j.Stored
-	if v.NeedsInputs(n, v.ServiceTime(now)-state.UnusedKept) || state.KeepsInputs(j, spec) {
+	if v.NeedsInputs(n, v.ServiceTime(now)-state.UnusedKept) || !state.MayLackInputs(j, spec) {
 		u.Disk += counted.Inputs
 	}
 	if !j.Measured() {

@@ -69,7 +69,8 @@ func (l *publicNeeds) Take(_ context.Context, needed []inventory.Needed) error {
 	return nil
 }
 
-func (l *publicNeeds) Open(_ context.Context, needed []inventory.Needed, fn func(int, []byte) error) (err error) {
+func (l *publicNeeds) Open(ctx context.Context, needed []inventory.Needed, fn func(int, []byte) error) error {
+	err := l.Take(ctx, needed)
 	for i, n := range needed {
 		if n.Area == inventory.Public {
 			err = cmp.Or(err, fn(i, l.c.Get(protocol.PathBlobs+n.Digest.String())))
@@ -115,7 +116,7 @@ func TestInputColumnsKeepTheirFiles(t *testing.T) {
 		}
 		want("while the job runs", 3)
 		work(t, c, second, hosts, nil)
-		want("after the job has ended", 3) // small inputs stay, for readers' samples
+		want("after the job has ended", 3) // inputs stay, for readers' samples
 		forget(p, second)
 		want("after the job is forgotten", 0)
 	})

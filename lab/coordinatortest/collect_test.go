@@ -75,7 +75,7 @@ func TestUnusedUploadsGo(t *testing.T) {
 		later(t, c, 23*time.Hour)
 		wantCopies(t, c, "the input of a job that ended 23 hours ago", used, 3, 0)
 		later(t, c, 2*time.Hour)
-		wantCopies(t, c, "the small input of a job that ended 25 hours ago", used, 3, 0) // for readers' samples
+		wantCopies(t, c, "the input of a job that ended 25 hours ago", used, 3, 0) // for readers' samples
 		wantCopies(t, c, "a program", module, 3, 0)
 		forget(p, id)
 		later(t, c, 25*time.Hour)

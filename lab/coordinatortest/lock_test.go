@@ -9,7 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-func TestLockOutlivesOtherInputs(t *testing.T) {
+func TestAnOldJobKeepsItsLockAndItsScript(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := coordinatortest.NewLegacy(t, 1)
 		defer c.Stop()
@@ -18,7 +18,7 @@ func TestLockOutlivesOtherInputs(t *testing.T) {
 		j.join(amd, "1")
 		work(t, c, j.id, j.hosts, nil)
 		later(t, c, 25*time.Hour)
-		wantCopies(t, c, "the script", []byte("model.py"), 0, 0)
+		wantCopies(t, c, "the script", []byte("model.py"), 1, 0)
 		wantCopies(t, c, "the lock", []byte(task.LockInput), 1, 0)
 	})
 }
