@@ -58,7 +58,7 @@ type Parts struct {
 	// Where there are ports:
 	Connections func() gate.Counts // of clients
 	Link        *uplink.Link       // counts their bytes, and those of peers
-	Uploads     uploads.Config     // only Partial, Room, Spare and each area's Direct
+	Uploads     uploads.Config     // only Partial, Room, Spare and Public.Direct
 	Inspect     requests.Inspect   // checks published modules; nil: in this process
 	Networks    []netip.Prefix     // that unrelated hosts share
 }

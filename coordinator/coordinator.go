@@ -181,7 +181,7 @@ func (c *Coordinator) openParts(ctx context.Context, id members.Identity, key *e
 		parts.Collect.Public, parts.Collect.Outputs = nil, nil
 		parts.Bucket = &Bucket{Public: bucket.Public, Outputs: bucket.Outputs, Pace: collectPace}
 		if !c.cfg.BucketHidden {
-			parts.Uploads.Public.Direct, parts.Uploads.Outputs.Direct = bucket.Public, bucket.Outputs
+			parts.Uploads.Public.Direct = bucket.Public
 		}
 	}
 	c.Assembly, err = Assemble(parts)

@@ -21,7 +21,7 @@ type Flags struct {
 	Bucket   string `help:"The bucket, which must exist." placeholder:"NAME" rare:""`
 	Region   string `help:"The bucket's region. Default: us-east-1." placeholder:"NAME" rare:""`
 	Prefix   string `help:"Prefix for the names of all objects." placeholder:"NAME" rare:""`
-	Hidden   bool   `help:"Proxy all S3 traffic through the coordinators, if clients cannot reach the S3 server. By default, clients connect to S3 directly." rare:""`
+	Hidden   bool   `help:"Proxy all S3 traffic through the coordinators, if clients cannot reach the S3 server. By default, clients transfer public programs and inputs directly." rare:""`
 	Keys     string `help:"File with two lines: the access key and the secret key." type:"path" placeholder:"FILE" rare:""`
 }
 

@@ -139,8 +139,8 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 		return collect(c, r, at, list), nil
 	}
 	c.outputs = append(c.outputs, at.list) // also if it is known, so that the answer takes as long as another's (T3)
-	if !at.held && !r.Uploaded {
-		c.uploads = append(c.uploads, upload{report: len(c.reports), files: d.withReceipts(r.Attempt, list)})
+	if !r.Uploaded { // a gateway has recorded such a result's files as they arrived
+		c.uploads = append(c.uploads, upload{report: len(c.reports), files: d.withReceipts(r.Attempt, at.task.stage, list)})
 	}
 	return nil, nil
 }
@@ -209,15 +209,16 @@ type upload struct {
 	files  task.OutputList
 }
 
-// withReceipts returns a copy of a list, with the receipts for its files if the cluster needs them. Otherwise a host could
-// claim any private file whose digest it knows as its own output, and read it.
-func (d *Dispatcher) withReceipts(attempt task.AttemptID, list task.OutputList) task.OutputList {
+// withReceipts returns a copy of a list, with the receipts for its files. Without them, a host could claim any file whose
+// digest it knows as its own output: to be paid for another host's work, or to read a private file.
+func (d *Dispatcher) withReceipts(attempt task.AttemptID, stage task.StageID, list task.OutputList) task.OutputList {
 	var receipts task.OutputList
 	d.node.View(func(s *state.State) {
+		if s.MayLackReceipts(stage) {
+			return
+		}
 		for _, f := range list {
-			if receipt, needed := private.AttemptReceipt(s, attempt, f.Digest); needed {
-				receipts = append(receipts, task.OutputFile{Name: f.Name, Digest: receipt.Digest})
-			}
+			receipts = append(receipts, task.OutputFile{Name: f.Name, Digest: private.AttemptReceipt(s, attempt, f.Digest).Digest})
 		}
 	})
 	return append(receipts, list...)

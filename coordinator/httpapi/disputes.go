@@ -50,12 +50,9 @@ func (s *Server) serveState(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	var receipt storage.Small
-	var needed bool
-	s.Node.View(func(v *state.State) { receipt, needed = private.AttemptReceipt(v, want.Attempt, want.Digest) })
-	if needed { // a trail can name any digest
-		if has, _ := s.Private.Has(r.Context(), receipt); !has {
-			return s.askFor(want)
-		}
+	s.Node.View(func(v *state.State) { receipt = private.AttemptReceipt(v, want.Attempt, want.Digest) })
+	if has, _ := s.Private.Has(r.Context(), receipt); !has { // a trail can name any digest
+		return s.askFor(want)
 	}
 	b, err := s.Outputs.Open(r.Context(), want.Digest)
 	if errors.Is(err, storage.ErrNotFound) {

@@ -18,12 +18,9 @@ func AccountReceipt(v *state.State, account task.Key, digest task.Digest) storag
 	return storage.SmallOf(v.Cluster().Tag("sheaf account receipt 1\n", account[:], digest[:]))
 }
 
-// AttemptReceipt returns the receipt for an output or a checkpoint. A cluster that has never had a private job needs none.
-func AttemptReceipt(v *state.State, attempt task.AttemptID, digest task.Digest) (receipt storage.Small, needed bool) {
-	if !v.Cluster().HasPrivate {
-		return receipt, false
-	}
-	return storage.SmallOf(v.Cluster().Tag("sheaf attempt receipt 1\n", binary.BigEndian.AppendUint64(nil, uint64(attempt)), digest[:])), true
+// AttemptReceipt returns the receipt for an output or a checkpoint.
+func AttemptReceipt(v *state.State, attempt task.AttemptID, digest task.Digest) storage.Small {
+	return storage.SmallOf(v.Cluster().Tag("sheaf attempt receipt 1\n", binary.BigEndian.AppendUint64(nil, uint64(attempt)), digest[:]))
 }
 
 // Has reports whether a receipt is stored.

@@ -78,6 +78,12 @@ func KeepsIndex(spec *task.JobSpec) bool {
 	return spec.Split.Kind == task.SplitTable || spec.Split.Kind == task.SplitLines && spec.Reuse
 }
 
+// MayLackReceipts reports whether an honest upload for a stage can be without a receipt. Until the cluster has version 5,
+// it may go to a node of an earlier release, which stores receipts only if the cluster has had a private job.
+func (s *State) MayLackReceipts(stage task.StageID) bool {
+	return s.Work.jobOf(stage).Rules < 5 && !s.cluster.HasPrivate
+}
+
 // InputDigests calls fn for each blob that a job's specification names beside its programs. The pages of a lines index
 // are named by the list that Index is.
 func InputDigests(spec *task.JobSpec, fn func(task.Digest)) {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/sheafgrid/sheaf/coordinator/private"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -22,8 +23,8 @@ func (s *Server) announceOutput(v *state.State, id task.AttemptID, a *state.Atte
 	})
 }
 
-// Unreported returns the outputs that this node received for attempts that may still be reported, by the first eight
-// bytes of their digests.
+// Unreported returns the outputs that this node received for attempts that may still be reported, and their receipts,
+// by the first eight bytes of their digests.
 func (s *Server) Unreported() map[uint64]bool {
 	keys := map[uint64]bool{}
 	s.Node.View(func(v *state.State) {
@@ -31,8 +32,10 @@ func (s *Server) Unreported() map[uint64]bool {
 		defer s.attempts.mu.Unlock()
 		for id, uploaded := range s.attempts.by {
 			if a, ok := v.Attempt(id); ok && mayReport(a) {
-				for key := range uploaded.sizes {
-					keys[key] = true
+				for digest := range uploaded.sizes {
+					receipt := private.AttemptReceipt(v, id, digest)
+					keys[binary.BigEndian.Uint64(digest[:])] = true
+					keys[binary.BigEndian.Uint64(receipt.Digest[:])] = true
 				}
 			}
 		}
@@ -52,7 +55,7 @@ type attemptQuota struct {
 }
 
 type announced struct {
-	sizes map[uint64]int64 // by the first bytes of their digests
+	sizes map[task.Digest]int64
 	bytes int64
 }
 
@@ -79,16 +82,15 @@ func (u *attemptQuota) announce(id task.AttemptID, digest task.Digest, size int6
 				delete(u.by, other)
 			}
 		}
-		a = &announced{sizes: map[uint64]int64{}}
+		a = &announced{sizes: map[task.Digest]int64{}}
 		u.by[id] = a
 	}
-	key := binary.BigEndian.Uint64(digest[:])
-	before, again := a.sizes[key]
+	before, again := a.sizes[digest]
 	more := max(size-before, 0) // a repetition with a larger size pays the difference
 	if !again && len(a.sizes) >= timesOver*files || more > timesOver*bytes-a.bytes {
 		return protocol.Refuse(protocol.CodeTooLarge, "attempt %d has uploaded %d outputs totalling %d bytes; its task is limited to %d outputs and %d bytes", id, len(a.sizes), a.bytes, files, bytes)
 	}
-	a.sizes[key] = before + more
+	a.sizes[digest] = before + more
 	a.bytes += more
 	return nil
 }

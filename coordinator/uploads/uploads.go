@@ -102,13 +102,9 @@ func (s *Server) privateArea(account task.Key, digest task.Digest) Area {
 
 // outputArea returns where an attempt's upload goes. A bucket cannot tell who sent a blob, so receipts rule out direct uploads.
 func (s *Server) outputArea(id task.AttemptID, digest task.Digest) Area {
-	to := s.Outputs
-	s.Node.View(func(v *state.State) {
-		if receipt, needed := private.AttemptReceipt(v, id, digest); needed {
-			to.Store, to.Direct = private.WithReceipt{Store: to.Store, Receipt: receipt}, nil
-		}
-	})
-	return to
+	to := private.WithReceipt{Store: s.Outputs.Store}
+	s.Node.View(func(v *state.State) { to.Receipt = private.AttemptReceipt(v, id, digest) })
+	return Area{Store: to, CheckRoom: s.Outputs.CheckRoom}
 }
 
 func (s *Server) mayPublish() mayUpload {
