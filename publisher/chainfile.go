@@ -23,6 +23,7 @@ type ChainFile struct {
 	names    map[*JobFile]string // of the steps
 	folder   []string            // the names of all job files beside them
 	warnings []string
+	fetched  string // the directory whose job or chain is to be repeated, if any
 }
 
 // Job is the ordinary job that was loaded; nil where it is a chain.
@@ -47,7 +48,9 @@ func LoadChain(path string) (*ChainFile, error) {
 		return loadFolder(path, paths)
 	}
 	file, err := Load(path)
-	if err != nil {
+	if errors.Is(err, errRepeatFile) {
+		return loadRepeat(path)
+	} else if err != nil {
 		return nil, err
 	}
 	if file.Step == nil {

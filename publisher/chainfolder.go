@@ -41,6 +41,9 @@ type ChainManifest struct {
 	SpecDigest task.Digest    `json:"spec_digest"`
 	Steps      []ManifestStep `json:"steps"`
 
+	Salt   task.JobID      `json:"id_salt,omitzero"` // see Manifest.Salt
+	Inputs *ManifestInputs `json:"inputs,omitempty"`
+
 	// Statement is like Manifest.Statement, for all jobs together. Read it with ChainFolder.Known.
 	Statement *protocol.Statement `json:"statement,omitempty"`
 
@@ -128,6 +131,7 @@ func ReadChainFolder(dir string) (*ChainFolder, error) {
 func CreateChainFolder(dir string, m ChainManifest, chain *task.Chain) (_ *ChainFolder, err error) {
 	spec := protocol.EncodeChain(chain)
 	m.Format, m.Name, m.State, m.SpecDigest = ManifestFormat, chain.Name, "running", task.Sum(spec)
+	m.Salt = cmp.Or(m.Salt, m.Chain)
 	for _, s := range chain.Steps {
 		m.Steps = append(m.Steps, ManifestStep{Name: s.Name})
 	}
@@ -150,10 +154,10 @@ func (f *ChainFolder) inspect(d *folder) error {
 		return fmt.Errorf("%w: %s: %s is damaged (%w), so the chain it belongs to is unknown; choose a new directory", ErrFolder, d.path, chainManifestName, err)
 	}
 	err = d.holdsOnly(func(name string) bool {
-		return isScratch(name) || slices.Contains([]string{chainManifestName, chainSpecName, stepsName, resultName, earlierName}, name)
+		return isScratch(name) || old.Inputs.owns(name) || slices.Contains([]string{chainManifestName, chainSpecName, stepsName, resultName, earlierName}, name)
 	})
 	m := &f.Manifest
-	m.Statement = nextStatement(old.Statement, m.Statement)
+	m.Statement, m.Inputs = nextStatement(old.Statement, m.Statement), cmp.Or(old.Inputs, m.Inputs)
 	if err != nil || old.Cluster == m.Cluster && (old.Chain == m.Chain || m.Cluster == task.ClusterID{} && old.Name == m.Name) {
 		return err
 	}
@@ -176,6 +180,16 @@ func (f *ChainFolder) JobDirs() (dirs []string) {
 		}
 	}
 	return dirs
+}
+
+// manifests returns the manifests of those jobs that can be read. VerifyChain reports the others.
+func (f *ChainFolder) manifests() (all []*Manifest) {
+	for _, dir := range f.JobDirs() {
+		if m, _, err := manifestIn(dir); err == nil {
+			all = append(all, m)
+		}
+	}
+	return all
 }
 
 // Add notes that the next job of a step is in its folder.

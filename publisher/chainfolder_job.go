@@ -165,22 +165,24 @@ func (j *JobFolder) Blob(in task.Input) Blob {
 // EachResult calls fn for a level's final results in task order, with errata applied. The outputs are those in the
 // result's list, or nil if the directory does not hold the level's outputs.
 func (j *JobFolder) EachResult(level uint8, fn func(l *ResultLine, outputs []Blob)) error {
-	return j.each(level, func(_, right stored) stored { return right }, fn)
+	return j.each(level, true, fn)
 }
 
 // EachOriginal is like EachResult, for the results as they were released. These are the ones that the roots cover.
 func (j *JobFolder) EachOriginal(level uint8, fn func(l *ResultLine, outputs []Blob)) error {
-	return j.each(level, func(original, _ stored) stored { return original }, fn)
+	return j.each(level, false, fn)
 }
 
-func (j *JobFolder) each(level uint8, choose func(original, right stored) stored, fn func(*ResultLine, []Blob)) error {
+func (j *JobFolder) each(level uint8, corrected bool, fn func(*ResultLine, []Blob)) error {
 	root, err := fsutil.OpenFolder(j.Dir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	return eachStored(root, j.Manifest, j.Spec, level, func(original, right stored) error {
-		r := choose(original, right)
+	return eachStored(root, j.Manifest, j.Spec, level, func(r, right stored) error {
+		if corrected {
+			r = right
+		}
 		var blobs []Blob
 		if j.Manifest.holds(level) {
 			for k, f := range r.Files {

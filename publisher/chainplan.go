@@ -37,6 +37,9 @@ type FindJob func(name string) (task.JobID, error)
 // Plan reads the files that the steps name, each once. tell is that of JobFile.PlanTelling, for one step after another.
 // An ordinary job becomes a chain of one step.
 func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all int64)) (*ChainPlan, error) {
+	if c.fetched != "" {
+		return c.planRepeat(ctx)
+	}
 	p := &ChainPlan{Project: c.Project, Chain: task.Chain{Name: c.Name}, Warnings: slices.Clone(c.warnings)}
 	if f := c.Job(); f != nil {
 		job, err := f.planner(software.Memo{}).plan(ctx, tell)

@@ -46,9 +46,14 @@
 //	                       provisional/0000000007/ their outputs
 //	index/                 the parameters of a job that is split by a table
 //	sheaf.lock             the packages of a job that ran in an environment
+//	errata.ndjson          results that turned out to be wrong; the places above
+//	                       have the corrections, and originals/ the wrong outputs
+//	job.yaml               repeats the job, with the files in inputs/ and blobs/
+//	commitment.tlog-proof  of a job that is or was private
 //	table.csv              with "collect: table": what ReadTable gives
 //
-// Of the levels between, only the results are kept. While Fetch runs there are also .lock, .parts/ and stdout.part.
+// Of the levels between, only the results are kept. While Fetch runs there are also .lock, .parts/, stdout.part and
+// inputs.part/.
 //
 // # What protects which byte
 //
@@ -59,9 +64,10 @@
 // change by accident and stay unnoticed.
 //
 // Against somebody who changes the folder on purpose, and computes the checksums anew, it protects only what follows
-// from roots that are known from elsewhere (VerifyOptions). These do not: in the manifest the cluster, the job, its
-// name, project and publisher, its state, and the specification (with spec.bin); in a line of results work, attempts,
-// agreed, wrong, why and reused_from; and all that is provisional.
+// from values that are known from elsewhere (VerifyOptions). The job's ID covers its specification, and so the programs
+// and inputs, unless Report.Unbound is set. Manifest.Fingerprint covers the ID, the specification, the roots and the
+// errata. Nothing covers the manifest's project, publisher, state and statement; work, attempts, agreed, wrong, why and
+// reused_from in a line of results; or anything that is provisional.
 //
 // Files that desktops leave behind (.DS_Store, Thumbs.db, desktop.ini) are neither refused nor verified.
 package publisher

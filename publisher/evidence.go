@@ -67,21 +67,16 @@ func (f *fetcher) evidence(ctx context.Context) (*ManifestEvidence, error) {
 
 func (f *fetcher) sheaf(ctx context.Context, v protocol.SheafView) (*sheaves.Sheaf, error) {
 	name := sheafName(v.First, v.Sheaf)
-	b, err := readRegular(f.dir.root, name, sheaves.MaxBytes)
-	there := err == nil && task.Sum(b) == v.Sheaf
-	if !there {
-		if b, err = f.blob(ctx, v.Sheaf, sheaves.MaxBytes, ""); err != nil {
-			return nil, err
-		}
+	b, err := f.saveBlob(ctx, name, v.Sheaf, sheaves.MaxBytes)
+	if err != nil {
+		return nil, err
 	}
 	s, err := decodeSheaf(b, f.job, f.spec, v.First)
 	if err != nil {
+		f.dir.removeEmpty(name)
 		return nil, wrongAnswer("%v", err)
 	}
-	if there {
-		return s, nil
-	}
-	return s, f.dir.write(name, false, b)
+	return s, nil
 }
 
 // decodeSheaf decodes a sheaf, and checks that it belongs to the chunk of the job's level 0 that starts at task first.

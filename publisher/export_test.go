@@ -42,6 +42,9 @@ func EncodeResults(lines []ResultLine) []byte {
 // MaxResultLine bounds a line.
 const MaxResultLine = maxResultLine
 
+// DecodeErrata reads errata.ndjson.
+var DecodeErrata = decodeErrata
+
 // DecodeChainManifest reads the manifest of a chain's folder.
 var DecodeChainManifest = decodeChainManifest
 

@@ -21,7 +21,8 @@ type FetchOptions struct {
 	// reduction.
 	OnlyReduced bool
 
-	// WithoutInputs leaves out the programs and inputs, which only recomputing needs.
+	// WithoutInputs leaves out the programs and inputs, which only recomputing needs. So does any source that is not
+	// a ReviewSource. Those of an earlier fetch stay.
 	WithoutInputs bool
 
 	// Statement, if not nil, is stored as what is known about the results. If the directory already says that they are
@@ -38,20 +39,22 @@ type FetchOptions struct {
 
 const defaultParallel = 8
 
-// Fetched is what a fetch brought.
+// Fetched is what a fetch brought. sheaf job fetch prints its JSON form.
 type Fetched struct {
-	Manifest *Manifest
-	Files    uint64 // outputs in the folder
-	Bytes    int64  // of them
-	Reused   uint64 // of Files: were there already, and are right
-	Reduced  uint64 // of Files: of the reduction, not of tasks
+	Manifest *Manifest `json:"-"`
+	Files    uint64    `json:"files"`   // outputs in the folder
+	Bytes    int64     `json:"bytes"`   // of them
+	Reused   uint64    `json:"reused"`  // of Files: were there already, and are right
+	Reduced  uint64    `json:"reduced"` // of Files: of the reduction, not of tasks
 
-	Released uint64 // results of level 0 in the folder
-	Failed   uint64 // of Released: the attempts ran out
-	Errors   uint64 // of Released: the program ended with an error or a trap
-	Empty    uint64 // of Failed and Errors: left no output
+	Released uint64 `json:"results"`        // results of level 0 in the folder
+	Failed   uint64 `json:"failed"`         // of Released: the attempts ran out
+	Errors   uint64 `json:"errors"`         // of Released: the program ended with an error or a trap
+	Empty    uint64 `json:"without_output"` // of Failed and Errors: left no output
 
-	Unreduced uint64 // tasks of the reduction that ended with an error, or failed
+	Unreduced uint64 `json:"reduction_errors"` // tasks of the reduction that ended with an error, or failed
+
+	MissingInputs []string `json:"missing_inputs,omitempty"` // the names that programs and inputs would have, if the cluster still had them
 }
 
 // Fetch writes a job's released results and outputs into a folder, in the layout of the package comment, and checks
@@ -81,6 +84,7 @@ func Fetch(ctx context.Context, source Source, job task.JobID, dir string, optio
 	return &Fetched{
 		Manifest: f.manifest, Files: f.meter.now.Files, Bytes: f.meter.now.Bytes, Reused: f.meter.now.Reused, Reduced: f.reduced,
 		Released: t.released, Failed: t.failed, Errors: t.errors, Empty: t.empty, Unreduced: f.unreduced,
+		MissingInputs: f.inputs.missing,
 	}, nil
 }
 
@@ -95,6 +99,8 @@ type fetcher struct {
 	parallel int
 	meter    meter
 	lost     losses
+	errata   errata
+	inputs   inputFetcher
 	tasks    *tally // of level 0, once its results are read
 	reduced  uint64 // outputs of the reduction
 
@@ -132,6 +138,10 @@ func newFetcher(ctx context.Context, source Source, job task.JobID, o FetchOptio
 		Format: ManifestFormat, Cluster: cluster, Job: job, Name: f.spec.Name, Project: f.view.Project, Publisher: f.view.Publisher,
 		State: cleanText(f.view.State), Outputs: OutputsAll, SpecDigest: task.Sum(f.specRaw), Spec: newSpecText(f.spec),
 	}
+	if f.manifest.Salt, err = saltOf(&f.view, f.specRaw); err != nil {
+		return nil, err
+	}
+	f.inputs, f.manifest.Inputs = newInputFetcher(source, o, &f.meter)
 	f.manifest.Statement = o.Statement
 	f.manifest.Refuted = o.Statement.Is(protocol.SampleRefuted) || f.view.Refuted() && !o.Statement.Checked()
 	if o.OnlyReduced {
@@ -155,6 +165,8 @@ func (f *fetcher) mayWrite(old *Manifest) error {
 	case compareRoots && !old.ResultRoot.IsZero() && old.ResultRoot != f.view.ResultRoot,
 		compareRoots && !old.ReduceRoot.IsZero() && old.ReduceRoot != f.view.ReduceRoot:
 		return bad("contains this job with result root %s, but the coordinator now reports %s; compare the two roots", old.ResultRoot, f.view.ResultRoot)
+	case old.Errata != nil && f.view.Errata == 0:
+		return bad("contains corrections that the coordinator no longer reports")
 	case !old.onlyReduced() && f.manifest.onlyReduced():
 		return bad("contains the outputs of all tasks, not just the reduced outputs")
 	}
@@ -165,7 +177,6 @@ func (f *fetcher) run(ctx context.Context) error {
 	if err := f.claim(); err != nil {
 		return err
 	}
-	all := outputsOf(f.spec.Collect, f.spec.Levels(), f.manifest.onlyReduced())
 	f.meter.count(func(p *Progress) {
 		for level := range f.spec.Levels() {
 			p.AllResults += f.spec.Count(level)
@@ -194,24 +205,11 @@ func (f *fetcher) run(ctx context.Context) error {
 			return err
 		}
 	}
-	f.tasks = tallies[0]
-	for _, t := range tallies[1:] {
-		f.unreduced += t.errors + t.failed
-		f.reduced = t.files // only the last level's outputs are fetched
-	}
-	f.meter.count(func(p *Progress) {
-		for _, o := range all {
-			p.AllFiles += tallies[o.level].files
-			p.AllBytes += tallies[o.level].bytes
-		}
-	})
-	for _, o := range all {
-		if err := f.outputs(ctx, o, tallies[o.level]); err != nil {
-			return err
-		}
-	}
-	if m.Errata, err = f.errata(ctx, all); err != nil {
+	if err := f.fetchErrata(ctx); err != nil {
 		return cmp.Or(f.lost.err(), fmt.Errorf("corrected results: %w", err))
+	}
+	if err := f.allOutputs(ctx, tallies); err != nil {
+		return err
 	}
 	if m.Provisional, err = f.provisional(ctx); err != nil {
 		return cmp.Or(f.lost.err(), fmt.Errorf("provisional results: %w", err))
@@ -225,8 +223,41 @@ func (f *fetcher) run(ctx context.Context) error {
 	if err := f.table(ctx, m); err != nil {
 		return fmt.Errorf("results table: %w", err)
 	}
+	if err := f.saveCommitment(ctx); err != nil {
+		return err
+	}
+	if err := f.inputs.run(ctx, f.dir, func(l *inputList) { l.addJobFolder(f.spec) }, m.Inputs); err != nil {
+		return err
+	}
 	m.Finished = true
 	return f.dir.writeManifest(manifestName, f.manifest.encode)
+}
+
+// allOutputs downloads the outputs of the final results, given the tallies of their originals.
+func (f *fetcher) allOutputs(ctx context.Context, tallies []*tally) (err error) {
+	for level := range f.spec.Levels() {
+		if tallies[level], err = f.errata.recount(f.dir.root, level, tallies[level]); err != nil {
+			return err
+		}
+	}
+	f.tasks = tallies[0]
+	for _, t := range tallies[1:] {
+		f.unreduced += t.errors + t.failed
+		f.reduced = t.files // only the last level's outputs are fetched
+	}
+	all := f.manifest.outputs()
+	f.meter.count(func(p *Progress) {
+		for _, o := range all {
+			p.AllFiles += tallies[o.level].files
+			p.AllBytes += tallies[o.level].bytes
+		}
+	})
+	for _, o := range all {
+		if err := f.outputs(ctx, o, tallies[o.level]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // claim marks the folder as this job's, and as not finished.
@@ -241,13 +272,19 @@ func (f *fetcher) claim() error {
 	return f.dir.write(specName, true, f.specRaw)
 }
 
-// blob downloads a public blob, and checks its digest. prefix starts the message about a wrong one.
-func (f *fetcher) blob(ctx context.Context, want task.Digest, limit int64, prefix string) ([]byte, error) {
-	b, err := f.source.Blob(ctx, want, limit)
-	if got := task.Sum(b); err == nil && got != want {
-		return nil, wrongAnswer("%sexpected digest %s, got %s", prefix, want, got)
+// saveBlob returns a small blob, which it first downloads under the given name unless the directory has it.
+func (f *fetcher) saveBlob(ctx context.Context, name string, want task.Digest, limit int64) ([]byte, error) {
+	b, err := readRegular(f.dir.root, name, limit)
+	if err == nil && task.Sum(b) == want {
+		return b, nil
 	}
-	return b, err
+	if b, err = f.source.Blob(ctx, want, limit); err != nil {
+		return nil, err
+	}
+	if got := task.Sum(b); got != want {
+		return nil, wrongAnswer("%s: expected digest %s, got %s", name, want, got)
+	}
+	return b, f.dir.write(name, false, b)
 }
 
 // checkRoots compares the roots that the results give with those that the coordinator states.
@@ -337,6 +374,7 @@ type Progress struct {
 	Bytes      int64 // of them
 	AllBytes   int64
 	Reused     uint64 // of Files: were there already
+	InputBytes int64  // of the programs and inputs that were downloaded, which come last
 }
 
 // meter counts for one caller at a time.

@@ -29,7 +29,13 @@ func FetchChain(ctx context.Context, source Source, view *protocol.JobView, chai
 	if err != nil {
 		return nil, err
 	}
-	folder, err := CreateChainFolder(dir, ChainManifest{Cluster: cluster, Chain: view.Job, Project: view.Project, Statement: options.Statement}, chain)
+	m := ChainManifest{Cluster: cluster, Chain: view.Job, Project: view.Project, Statement: options.Statement}
+	if m.Salt, err = saltOf(view, protocol.EncodeChain(chain)); err != nil {
+		return nil, err
+	}
+	var inputs inputFetcher
+	inputs, m.Inputs = newInputFetcher(source, options, &meter{tell: options.Progress})
+	folder, err := CreateChainFolder(dir, m, chain)
 	if err != nil {
 		return nil, err
 	}
@@ -67,6 +73,10 @@ func FetchChain(ctx context.Context, source Source, view *protocol.JobView, chai
 	if err := sameRoot("the chain's root", view.ResultRoot, root); err != nil {
 		return nil, err
 	}
+	if err := inputs.run(ctx, folder.writing, folder.listInputs, folder.Manifest.Inputs); err != nil {
+		return nil, err
+	}
+	all.MissingInputs = inputs.missing
 	return all, folder.Finish(ctx, cleanText(view.State), root)
 }
 

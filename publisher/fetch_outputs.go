@@ -20,7 +20,7 @@ import (
 
 func (f *fetcher) outputs(ctx context.Context, o outputs, t *tally) error {
 	var all stdoutFile
-	if o.concat && !f.wholeStdout(ctx, o, t) {
+	if o.concat {
 		var err error
 		if all, err = f.openStdout(t.stdout); err != nil {
 			return err
@@ -35,6 +35,9 @@ func (f *fetcher) outputs(ctx context.Context, o outputs, t *tally) error {
 				return err
 			}
 			w := wanted{job: f.job, level: o.level, index: l.Index, place: k, file: file}
+			if e := f.errata[taskAt{o.level, l.Index}]; e != nil {
+				w.job, w.level, w.index = e.By.Job, 0, e.By.Task
+			}
 			at := o.next(l.Index, &file)
 			if o.inStdout(&file) {
 				g.Go(func() error { return f.segment(ctx, all, at.offset, w) })
@@ -50,7 +53,7 @@ func (f *fetcher) outputs(ctx context.Context, o outputs, t *tally) error {
 	if e := g.Wait(); e != nil {
 		return e // the first fault; err is at most the end that it put to the loop
 	}
-	if err != nil || all.file == nil || !f.lost.none() {
+	if err != nil || !o.concat || !f.lost.none() {
 		return err
 	}
 	err = cmp.Or(all.file.Sync(), all.file.Close())
@@ -99,14 +102,12 @@ func (f *fetcher) skipLost(w wanted, err error) error {
 
 // segment brings one standard output into the file of all.
 func (f *fetcher) segment(ctx context.Context, all stdoutFile, offset int64, w wanted) error {
-	there := all.file == nil
-	if !there && !all.fresh {
+	if !all.fresh {
 		got, err := hashRange(ctx, all.file, offset, w.file.Size)
-		there = err == nil && got == w.file.Digest
-	}
-	if there {
-		f.reused(&w.file)
-		return nil
+		if err == nil && got == w.file.Digest {
+			f.reused(&w.file)
+			return nil
+		}
 	}
 	if err := f.skipLost(w, f.download(ctx, io.NewOffsetWriter(all.file, offset), w)); err != nil {
 		return fmt.Errorf("%s: %w", stdoutPartName, f.dir.explain(err))
@@ -146,8 +147,8 @@ func (f *fetcher) download(ctx context.Context, to io.Writer, w wanted) error {
 
 // stdoutFile is the file of all standard outputs. It is filled in any order, under another name.
 type stdoutFile struct {
-	file  *os.File // nil if an earlier fetch finished it, and it is right
-	fresh bool     // nothing of an earlier fetch is in it
+	file  *os.File
+	fresh bool // nothing of an earlier fetch is in it
 }
 
 // openStdout prepares the file. If an earlier fetch has left one, it will be repaired.
@@ -173,30 +174,6 @@ func (f *fetcher) openStdout(size int64) (s stdoutFile, err error) {
 		_ = s.file.Close()
 	}
 	return s, f.dir.explain(err)
-}
-
-func (f *fetcher) wholeStdout(ctx context.Context, o outputs, t *tally) bool {
-	file, err := openRegular(f.dir.root, stdoutName)
-	if err != nil {
-		return false
-	}
-	defer file.Close()
-	if info, err := file.Stat(); err != nil || info.Size() != t.stdout {
-		return false
-	}
-	err = f.eachResult(o.level, func(l *ResultLine) error {
-		for _, want := range l.Files {
-			if !o.inStdout(&want) {
-				continue
-			}
-			got, err := hashRange(ctx, file, o.next(l.Index, &want).offset, want.Size)
-			if err != nil || got != want.Digest {
-				return errModified
-			}
-		}
-		return nil
-	})
-	return err == nil
 }
 
 func (f *fetcher) results(ctx context.Context, level uint8) (*ManifestLevel, *tally, error) {
@@ -289,9 +266,11 @@ func readPages(ask func(from uint64) (protocol.ResultPage, error), t *tally, fn 
 	return nil
 }
 
-// eachResult reads the results of a level that are in the folder.
+// eachResult reads the results of a level that are in the folder, with errata applied.
 func (f *fetcher) eachResult(level uint8, fn func(*ResultLine) error) error {
-	return readResults(f.dir.root, resultsName(level), f.spec.Count(level), fn)
+	return readResults(f.dir.root, resultsName(level), f.spec.Count(level), func(l *ResultLine) error {
+		return fn(f.errata.apply(level, l))
+	})
 }
 
 // readResults reads a file of results of a level with so many tasks.

@@ -80,8 +80,9 @@ func (f *fetcher) inspect(d *folder) error {
 			ErrFolder, d.path, manifestName, err)
 	}
 	err = d.holdsOnly(func(name string) bool {
-		return ownName.MatchString(name) && (name != TableName || m.Spec.Collect == task.CollectTable)
+		return m.Inputs.owns(name) || ownName.MatchString(name) && (name != TableName || m.Spec.Collect == task.CollectTable)
 	})
+	f.manifest.Inputs = cmp.Or(m.Inputs, f.manifest.Inputs)
 	if now := f.manifest; m.Refuted && !cmp.Or(now.Statement, f.view.Sample).Checked() {
 		now.Refuted, now.Statement = true, nextStatement(m.Statement, now.Statement)
 	}
@@ -197,7 +198,7 @@ func (d *folder) mkdirs(name string) error {
 	return err
 }
 
-// removeEmpty removes a folder and those above it, as far as they are empty.
+// removeEmpty removes a file or an empty folder, and then the folders above it, as far as they are empty.
 func (d *folder) removeEmpty(dir string) {
 	for dir != "." && d.root.Remove(dir) == nil {
 		dir = path.Dir(dir)
@@ -276,10 +277,11 @@ const (
 	sheavesName  = "sheaves"
 	indexName    = "index" // the parameters of a job that is split by a table
 	keysName     = "keys"
-	errataName   = "errata"          // right outputs of results that turned out to be wrong
+	errataName   = "errata"          // the corrections, before format 3
 	stdoutName   = task.OutputStdout // of all tasks, with collect: concat
 
 	errataLinesName = errataName + ".ndjson"
+	originalsName   = "originals" // outputs of results that turned out to be wrong
 
 	provisionalName      = "provisional" // outputs of results that are not final
 	provisionalLinesName = provisionalName + ".ndjson"
@@ -302,4 +304,4 @@ func sheafName(first uint64, sheaf task.Digest) string {
 func keyName(epoch uint32) string { return fmt.Sprintf("%s/%d.tlog-proof", keysName, epoch) }
 
 // ownName tells the names that only Fetch uses at the top of a folder.
-var ownName = lazyregexp.New(`^(manifest\.json|spec\.bin|results-[0-9]{1,3}\.ndjson|tasks|reduced|sheaves|keys|index|unchecked|sheaf\.lock|table\.csv|(errata|provisional)(\.ndjson)?|stdout|stdout\.part|\.lock|\.parts)$`)
+var ownName = lazyregexp.New(`^(manifest\.json|spec\.bin|results-[0-9]{1,3}\.ndjson|tasks|reduced|sheaves|keys|index|unchecked|originals|commitment\.tlog-proof|sheaf\.lock|table\.csv|(errata|provisional)(\.ndjson)?|stdout|stdout\.part|\.lock|\.parts)$`)

@@ -15,11 +15,8 @@ func (f *fetcher) saveLock(ctx context.Context) error {
 	if in == nil {
 		return nil
 	}
-	b, err := f.blob(ctx, in.Blob, in.Size, "")
-	if err != nil {
-		return err
-	}
-	return f.dir.write(savedLockName, false, b)
+	_, err := f.saveBlob(ctx, savedLockName, in.Blob, in.Size)
+	return err
 }
 
 // checkLock compares a saved lock with the specification. Older versions of Sheaf save none.

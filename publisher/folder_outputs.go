@@ -43,18 +43,17 @@ func levelOutputs(collect task.Collect, level uint8) outputs {
 	return outputs{concat: collect == task.CollectConcat, folder: taskFolder}
 }
 
-// outputsOf are the levels whose outputs a folder holds.
-func outputsOf(collect task.Collect, levels uint8, onlyReduced bool) (all []outputs) {
-	if !onlyReduced {
-		all = append(all, levelOutputs(collect, 0))
-	}
-	if levels > 1 {
-		all = append(all, levelOutputs(collect, levels-1))
+// outputs returns the layouts of the levels that the directory holds.
+func (m *Manifest) outputs() (all []outputs) {
+	for _, l := range m.Levels {
+		if m.holds(l.Level) {
+			all = append(all, levelOutputs(m.Spec.Collect, l.Level))
+		}
 	}
 	return all
 }
 
-// holds reports whether a finished directory has the outputs of a level.
+// holds reports whether the directory has the outputs of a level.
 func (m *Manifest) holds(level uint8) bool {
 	if level == 0 {
 		return !m.onlyReduced()
@@ -96,19 +95,21 @@ func storedIn(dir string, l *ResultLine) stored {
 }
 
 // eachStored calls fn for a level's final results in task order. right is the same as original, unless it has an erratum.
-func eachStored(root *os.Root, m *Manifest, spec *task.JobSpec, level uint8, fn func(original, right stored) error) (err error) {
-	var errata errataByTask
-	if m.Errata != nil {
-		if errata, err = readErrata(root, spec, level); err != nil {
-			return err
-		}
+func eachStored(root *os.Root, m *Manifest, spec *task.JobSpec, level uint8, fn func(original, right stored) error) error {
+	v := verifier{root: root, report: &Report{}}
+	corrections, o := v.errata(m, spec), levelOutputs(spec.Collect, level)
+	if err := v.report.err(); err != nil {
+		return err
 	}
-	o := levelOutputs(spec.Collect, level)
 	return readResults(root, resultsName(level), spec.Count(level), func(l *ResultLine) error {
-		original, right := o.locate(l), errata.apply(l)
-		if right == l {
-			return fn(original, original)
+		switch right := corrections.apply(level, l); {
+		case right == l:
+			r := o.locate(l)
+			return fn(r, r)
+		case m.predatesFormat3():
+			return fn(o.locate(l), storedIn(errataFolder(level, l.Index), right))
+		default:
+			return fn(storedIn(originalsFolder(level, l.Index), l), o.locate(right))
 		}
-		return fn(original, storedIn(errataFolder(level, l.Index), right))
 	})
 }

@@ -152,16 +152,7 @@ func writeTable(ctx context.Context, w io.Writer, root *os.Root, m *Manifest, sp
 
 // table brings the parameters, and writes table.csv if the job asks for it.
 func (f *fetcher) table(ctx context.Context, m *Manifest) error {
-	err := readParameters(f.spec, func(d task.Digest) ([]byte, error) {
-		if b, err := readIndex(f.dir.root, d); err == nil {
-			return b, nil
-		}
-		b, err := f.blob(ctx, d, maxIndexFile, "page of parameters: ")
-		if err != nil {
-			return nil, err
-		}
-		return b, f.dir.write(indexFile(d), false, b)
-	})
+	err := readParameters(f.spec, func(d task.Digest) ([]byte, error) { return f.saveBlob(ctx, indexFile(d), d, maxIndexFile) })
 	if err != nil || !m.HasTable() {
 		return err
 	}
@@ -171,14 +162,10 @@ func (f *fetcher) table(ctx context.Context, m *Manifest) error {
 	})
 }
 
-// table checks the parameters, and that table.csv is what they and the outputs give. A table that another
+// table checks that table.csv is what the parameters and the outputs give. A table that another
 // version has made is held against the manifest alone.
 func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec) error {
-	v.expected[indexName], v.expected[TableName] = m.Spec.Split.Kind == task.SplitTable, m.HasTable()
-	if spec == nil {
-		return nil
-	}
-	v.index(spec)
+	v.expected[TableName] = m.HasTable()
 	if !m.HasTable() || len(v.report.Problems) > 0 { // a table of damaged files says nothing new
 		return nil
 	}
@@ -192,23 +179,6 @@ func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec) e
 		v.report.add(TableName, "the table is missing or does not match the outputs")
 	}
 	return ctx.Err()
-}
-
-func (v *verifier) index(spec *task.JobSpec) {
-	named := map[string]bool{}
-	err := readParameters(spec, func(d task.Digest) ([]byte, error) {
-		named[d.String()] = true
-		return readIndex(v.root, d)
-	})
-	if err != nil {
-		v.report.add(indexName, "the parameters cannot be read: %v", err)
-		return
-	}
-	for _, e := range v.entries(indexName) {
-		if !named[e.Name()] && !fsutil.IsLitter(e.Name()) {
-			v.extra(indexName+"/"+e.Name(), e)
-		}
-	}
 }
 
 // Table is that of a chain's folder: a row for each round, or where no step has rounds, the table of the last step

@@ -14,37 +14,50 @@ import (
 const (
 	inputsName = "inputs" // under the paths that tasks see
 	blobsName  = "blobs"  // under their digests: programs, layers, and inputs whose paths cannot be used
+
+	inputPartsName = "inputs.part" // downloads that a later fetch can continue
 )
+
+// ManifestInputs says that a directory was fetched with a job file, programs and inputs.
+type ManifestInputs struct {
+	Files int `json:"files"` // that it holds; the cluster no longer had the others
+}
+
+// owns reports whether a name at the top of the directory belongs to the inputs. m may be nil.
+func (m *ManifestInputs) owns(name string) bool {
+	return m != nil && slices.Contains([]string{JobFileName, inputsName, blobsName, inputPartsName}, name)
+}
 
 // inputList names the programs, inputs and index pages of a job or a chain, and decides where its directory keeps them.
 type inputList struct {
 	files []task.OutputFile // each Size is a limit, since a specification does not give the sizes of programs and pages
 
-	root     *os.Root
-	indexDir string
-	taken    map[string]task.Digest // by task.FoldName; a directory has the zero digest
+	root      *os.Root
+	fetchPage func(task.OutputFile) // if set, it is called before a page is read from root
+	indexDir  string
+	taken     map[string]task.Digest // by task.FoldName; a directory has the zero digest
 }
 
-// inputsOfJob lists the files of a job. If an index page is missing in root, so are the files that it names.
-func inputsOfJob(root *os.Root, spec *task.JobSpec) *inputList {
-	l := &inputList{root: root, indexDir: blobsName, taken: map[string]task.Digest{}}
+func newInputList(root *os.Root) *inputList {
+	return &inputList{root: root, indexDir: blobsName, taken: map[string]task.Digest{}}
+}
+
+// addJobFolder lists the files of a job's own directory. If an index page is missing, so are the files that it names.
+func (l *inputList) addJobFolder(spec *task.JobSpec) {
 	if spec.Split.Kind == task.SplitTable { // the table of results needs these pages too
 		l.indexDir = indexName
 	}
 	l.addJob(spec)
-	return l
 }
 
-// inputs is like inputsOfJob, for all steps. Of the results that they read, it lists only those of outside jobs.
-func (f *ChainFolder) inputs(root *os.Root) *inputList {
-	l := &inputList{root: root, indexDir: blobsName, taken: map[string]task.Digest{}}
+// listInputs lists the files of all steps. Of the results that they read, it lists only those of outside jobs.
+func (f *ChainFolder) listInputs(l *inputList) {
 	for i, s := range f.Chain.Steps {
 		l.addJob(&s.Job)
 		for k := range f.Manifest.Steps[i].Rounds {
 			l.addInputs(f.outsideResults(i, uint32(k+1)))
 		}
 	}
-	return l
 }
 
 // outsideResults returns the files that a step's job has read from jobs outside the chain.
@@ -55,19 +68,19 @@ func (f *ChainFolder) outsideResults(step int, round uint32) (files []task.Input
 		}
 		job, err := ReadJobFolder(f.JobDir(step, round))
 		if err == nil { // Verify reports the others
-			files = append(files, within(job.Spec.Results, task.ResultsDir+"/"+link.Name+"/")...)
+			files = append(files, linked(job.Spec, link)...)
 		}
 	}
 	return files
 }
 
 func (l *inputList) addJob(spec *task.JobSpec) {
-	l.addBlob(blobsName, spec.Program, wasm.MaxLargeBytes)
+	l.addBlob(spec.Program, wasm.MaxLargeBytes)
 	if spec.Reduce != nil {
-		l.addBlob(blobsName, spec.Reduce.Program, wasm.MaxLargeBytes)
+		l.addBlob(spec.Reduce.Program, wasm.MaxLargeBytes)
 	}
 	if examiner, _ := spec.Examiner(); !examiner.IsZero() {
-		l.addBlob(blobsName, examiner, wasm.MaxLargeBytes)
+		l.addBlob(examiner, wasm.MaxLargeBytes)
 	}
 	l.addInputs(spec.AllInputs())
 	if spec.Split.Kind == task.SplitLines {
@@ -100,8 +113,12 @@ func (l *inputList) addIndex(spec *task.JobSpec) {
 
 // addPage lists an index or one of its pages, and returns its contents if the directory has them.
 func (l *inputList) addPage(d task.Digest) []byte {
-	l.addBlob(l.indexDir, d, maxIndexFile)
-	b, err := readRegular(l.root, l.indexDir+"/"+d.String(), maxIndexFile)
+	page := task.OutputFile{Name: l.indexDir + "/" + d.String(), Size: maxIndexFile, Digest: d}
+	l.claim(page)
+	if l.fetchPage != nil {
+		l.fetchPage(page)
+	}
+	b, err := readRegular(l.root, page.Name, page.Size)
 	if err != nil || task.Sum(b) != d {
 		return nil
 	}
@@ -119,12 +136,12 @@ func (l *inputList) addInputs(inputs []task.Input) {
 func (l *inputList) addInput(name string, d task.Digest, size int64) {
 	safe := task.CheckPath(name) == nil && !slices.ContainsFunc(strings.Split(name, "/"), isProtectedDir)
 	if !safe || !l.claim(task.OutputFile{Name: inputsName + "/" + name, Size: size, Digest: d}) {
-		l.addBlob(blobsName, d, size)
+		l.addBlob(d, size)
 	}
 }
 
-func (l *inputList) addBlob(dir string, d task.Digest, limit int64) {
-	l.claim(task.OutputFile{Name: dir + "/" + d.String(), Size: limit, Digest: d})
+func (l *inputList) addBlob(d task.Digest, limit int64) {
+	l.claim(task.OutputFile{Name: blobsName + "/" + d.String(), Size: limit, Digest: d})
 }
 
 // claim lists a file once. It reports false if the name conflicts with another file or directory.
@@ -161,19 +178,21 @@ func (l *inputList) held() (files []task.OutputFile, missing []string) {
 // Inputs returns the programs, inputs and index pages that the directory holds. It does not check their contents. The
 // programs and inputs of a chain's jobs are in the chain's directory instead.
 func (j *JobFolder) Inputs() ([]Blob, error) {
-	return heldBlobs(j.Dir, func(root *os.Root) *inputList { return inputsOfJob(root, j.Spec) })
+	return heldBlobs(j.Dir, func(l *inputList) { l.addJobFolder(j.Spec) })
 }
 
 // Inputs is like JobFolder.Inputs, for the files that the chain's jobs share.
-func (f *ChainFolder) Inputs() ([]Blob, error) { return heldBlobs(f.Dir, f.inputs) }
+func (f *ChainFolder) Inputs() ([]Blob, error) { return heldBlobs(f.Dir, f.listInputs) }
 
-func heldBlobs(dir string, list func(*os.Root) *inputList) (blobs []Blob, _ error) {
+func heldBlobs(dir string, list func(*inputList)) (blobs []Blob, _ error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, err
 	}
 	defer root.Close()
-	files, _ := list(root).held()
+	l := newInputList(root)
+	list(l)
+	files, _ := l.held()
 	for _, file := range files {
 		blobs = append(blobs, place{name: file.Name}.blob(dir, file))
 	}

@@ -171,6 +171,9 @@ func (f *JobFile) load() error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrJobFile, err)
 	}
+	if string(b) == repeatFile {
+		return errRepeatFile
+	}
 	mistakes := f.parse(b)
 	_, err = f.unless(append(mistakes, f.missing()...))
 	return err

@@ -57,6 +57,11 @@ type Manifest struct {
 	// Refuted is set if, when the job was fetched, a referee had stopped it or found wrong results that were not corrected.
 	Refuted bool `json:"refuted,omitempty"`
 
+	// Salt is for task.JobIDOf. It is the ID itself if that does not cover the specification, and zero before format 3.
+	Salt          task.JobID      `json:"id_salt,omitzero"`
+	CommitmentKey string          `json:"commitment_log_key,omitempty"` // of the public log that has a private job's commitment
+	Inputs        *ManifestInputs `json:"inputs,omitempty"`
+
 	// Statement is what the directory's author knew about the results. A chain's jobs have none. Read it with Known.
 	Statement *protocol.Statement `json:"statement,omitempty"`
 
@@ -91,6 +96,8 @@ func (m *Manifest) Complete() bool {
 	}
 	return m.Finished
 }
+
+func (m *Manifest) predatesFormat3() bool { return m.Format < 3 }
 
 func (m *Manifest) onlyReduced() bool { return m.Outputs == OutputsReduced }
 

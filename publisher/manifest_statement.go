@@ -62,7 +62,7 @@ func (m *Manifest) Known() protocol.Statement {
 	if m.Statement.Is(protocol.SampleRefuted) || m.Statement != nil && !m.Refuted {
 		return printableStatement(*m.Statement)
 	}
-	uncorrected := m.Errata != nil && m.Format < ManifestFormat // tasks/ still has the wrong outputs
+	uncorrected := m.Errata != nil && m.predatesFormat3() // tasks/ still has the wrong outputs
 	s := derivedStatement(m.Cluster, m.tasks(), m.Refuted || uncorrected)
 	s.Errata = m.Errata != nil
 	return s
@@ -84,12 +84,9 @@ func (f *ChainFolder) Known() protocol.Statement {
 		return printableStatement(*stored)
 	}
 	tasks, refuted := uint64(0), false
-	for _, dir := range f.JobDirs() {
-		m, _, err := manifestIn(dir)
-		if err == nil { // Verify reports the others
-			tasks += m.tasks()
-			refuted = refuted || m.Refuted || m.Errata != nil
-		}
+	for _, m := range f.manifests() {
+		tasks += m.tasks()
+		refuted = refuted || m.Refuted || m.Errata != nil
 	}
 	if stored != nil && !refuted {
 		return printableStatement(*stored)

@@ -34,6 +34,7 @@ type Plan struct {
 	publish       []string           // the private packages that may be uploaded
 	quoted        map[parameter]bool // see JobFile
 	unpacked      *Plan              // of a packed plan
+	fetched       bool               // it repeats a fetched job, and has no Versions to publish
 	optionalSetup bool               // see NeedsSetup
 	modules       []string           // the paths of the modules that its scripts import
 }

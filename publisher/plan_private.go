@@ -8,7 +8,11 @@ import (
 
 // Consent returns an error if submitting the plan would publish a private package or model without the user's permission. If
 // ask is not nil, it is called for each such package, and gives that permission by returning nil.
+// It also refuses a plan that repeats a fetched job.
 func (p *Plan) Consent(ask func(Package) error) error {
+	if p.fetched {
+		return errRepeatFile
+	}
 	var names, origins []string
 	for _, private := range slices.Concat(cmp.Or(p.Environment, &Environment{}).Packages, p.Models) {
 		switch {

@@ -20,34 +20,42 @@ var ErrNotVerified = errors.New("directory failed verification")
 
 const maxProblems = 100
 
-// Report says what Verify found.
+// Report says what Verify found. sheaf verify prints its JSON form.
 type Report struct {
-	Manifest *Manifest // nil where it cannot be read
+	Manifest *Manifest `json:"-"` // nil where it cannot be read
 
-	Released  uint64 // results of level 0
-	Failed    uint64 // of Released: tasks that ended failed
-	Errors    uint64 // of Released: the program ended with an error
-	Empty     uint64 // of Failed and Errors: left no output
-	Unreduced uint64 // tasks of the reduction that ended with an error, or failed
-	Files     uint64 // outputs that are right
-	Reduced   uint64 // of Files: of the reduction, not of tasks
-	Bytes     int64  // of them
+	Released  uint64 `json:"results"`          // results of level 0
+	Failed    uint64 `json:"failed"`           // of Released: tasks that ended failed
+	Errors    uint64 `json:"errors"`           // of Released: the program ended with an error
+	Empty     uint64 `json:"without_output"`   // of Failed and Errors: left no output
+	Unreduced uint64 `json:"reduction_errors"` // tasks of the reduction that ended with an error, or failed
+	Files     uint64 `json:"files"`            // outputs that are right
+	Reduced   uint64 `json:"reduced"`          // of Files: of the reduction, not of tasks
+	Bytes     int64  `json:"bytes"`            // of them
 
-	Provisional uint64 // results that were not final: they are as they were fetched, and no root covers them
-	TakenOver   uint64 // of Released: reused from earlier jobs, which have the evidence
-	Errata      uint64 // results that turned out to be wrong since: the right ones are here, too
-	Refuted     bool   // see Manifest.Refuted
+	Provisional uint64 `json:"provisional,omitempty"` // results that were not final: they are as they were fetched, and no root covers them
+	TakenOver   uint64 `json:"taken_over,omitempty"`  // of Released: reused from earlier jobs, which have the evidence
+	Errata      uint64 `json:"errata,omitempty"`      // results that turned out to be wrong since: the right ones are here, too
 
-	TrustedSites bool                   // the job let a trusted site's machines confirm each other
-	Sites        []protocol.SiteResults // the results that were confirmed in that way
+	Statement   protocol.Statement `json:"statement,omitzero"`   // see Manifest.Known
+	Fingerprint task.Digest        `json:"fingerprint,omitzero"` // see Manifest.Fingerprint
+	Unbound     bool               `json:"unbound,omitempty"`    // the ID does not cover the specification, or the directory cannot show that it does
+	Private     bool               `json:"private,omitempty"`    // the job is or was private, so the public log has its commitment
+	Committed   task.Millis        `json:"committed,omitempty"`  // when the log recorded that; 0 if no proof was checked
+	Native      bool               `json:"native,omitempty"`     // recomputing would run a native program or a container image
+
+	MissingInputs []string `json:"missing_inputs,omitempty"` // see Fetched.MissingInputs
+
+	TrustedSites bool                   `json:"trusted_sites,omitempty"`    // the job let a trusted site's machines confirm each other
+	Sites        []protocol.SiteResults `json:"confirmed_within,omitempty"` // the results that were confirmed in that way
 
 	// Of a job with a bound on wrong results:
-	Checked uint64 // accepted results of level 0 that others confirmed, or that were settled
-	Lots    uint64 // lots that were drawn again: all that had to be checked was
-	Waiting uint64 // lots that cannot be drawn again yet: the key was not public, or the evidence not there
+	Checked uint64 `json:"checked,omitempty"`      // accepted results of level 0 that others confirmed, or that were settled
+	Lots    uint64 `json:"lots_drawn,omitempty"`   // lots that were drawn again: all that had to be checked was
+	Waiting uint64 `json:"lots_waiting,omitempty"` // lots that cannot be drawn again yet: the key was not public, or the evidence not there
 
-	Problems []Problem // the first 100
-	More     int       // problems that are not listed
+	Problems []Problem `json:"problems,omitempty"`      // the first 100
+	More     int       `json:"more_problems,omitempty"` // problems that are not listed
 }
 
 // Problem is one thing that is wrong in a folder.

@@ -47,6 +47,19 @@ type Source interface {
 	Keys(ctx context.Context, epochs []uint32) (ProvedKeys, error)
 }
 
+// ReviewSource is a Source that also has what a reviewer needs. From it, Fetch also saves the job's programs and inputs,
+// and the proof of a private job's commitment.
+type ReviewSource interface {
+	Source
+
+	// Input opens a program or an input at an offset. Its error has protocol.CodeNotFound if the file is gone.
+	Input(ctx context.Context, digest task.Digest, offset int64) (io.ReadCloser, error)
+
+	// Commitment checks that the public log has this commitment for a job. It returns the proof, in the form of
+	// https://c2sp.org/tlog-proof, and the log's key.
+	Commitment(ctx context.Context, want protocol.AnnouncedCommitment) (proof []byte, logKey string, err error)
+}
+
 func wrongAnswer(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrAnswer, fmt.Sprintf(format, args...))
 }

@@ -23,8 +23,13 @@ type VerifyOptions struct {
 	ReduceRoot task.Digest
 	LogKey     string // of the cluster's public log; "": the folder's is believed
 
+	Fingerprint task.Digest // unlike the roots, it also covers the specification and the corrections
+
+	// Progress, if not nil, is called with the size of each file that has been checked.
+	Progress func(bytes int64)
+
 	// OpenProof reads a proof of an entry of the public log, and checks it by the log's key. Without it, no lots are
-	// drawn.
+	// drawn, and no commitment is checked.
 	OpenProof func(proof []byte, logKey string) (entry []byte, err error)
 }
 
@@ -45,7 +50,7 @@ func Verify(ctx context.Context, dir string, options VerifyOptions) (*Report, er
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: there is no %s in %s; specify a directory downloaded with: sheaf job fetch ID --out DIR --server URL", ErrManifest, manifestName, dir)
 	}
-	v := &verifier{root: root, report: &Report{}}
+	v := &verifier{root: root, report: &Report{}, progress: options.Progress}
 	switch {
 	case err != nil:
 		v.report.add(manifestName, "%v", err)
@@ -55,7 +60,7 @@ func Verify(ctx context.Context, dir string, options VerifyOptions) (*Report, er
 		v.report.add(manifestName, "the fetch into this directory failed or was interrupted; run the fetch again to resume")
 	}
 	if err == nil {
-		v.report.Manifest, v.report.Refuted = m, m.Known().State == protocol.SampleRefuted
+		v.report.Manifest, v.report.Statement = m, m.Known()
 	}
 	if err == nil && m.Finished {
 		if err := v.run(ctx, m, options); err != nil {
@@ -69,29 +74,26 @@ type verifier struct {
 	root     *os.Root
 	report   *Report
 	expected map[string]bool // the names that belong at the top of the directory
+	progress func(bytes int64)
 }
 
 func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) error {
 	spec := v.specification(m)
 	evidence := v.evidenceOf(m, spec, &options)
 	v.expected = map[string]bool{
-		manifestName: true, specName: true, sheavesName: m.Evidence != nil, keysName: m.Evidence != nil, errataName: m.Errata != nil, errataLinesName: m.Errata != nil,
-		UncheckedName: m.Cluster == task.ClusterID{},
+		manifestName: true, specName: true, sheavesName: m.Evidence != nil, keysName: m.Evidence != nil, UncheckedName: m.Cluster.IsZero(),
+		errataLinesName: m.Errata != nil, errataName: m.Errata != nil && m.predatesFormat3(), originalsName: m.Errata != nil && !m.predatesFormat3(),
 	}
-	all := outputsOf(m.Spec.Collect, uint8(len(m.Levels)), m.onlyReduced())
-	if err := v.errata(ctx, m, spec, all); err != nil {
-		return err
-	}
+	corrections := v.errata(m, spec)
+	v.report.Errata = uint64(len(corrections))
 	var tallies []*tally
 	for i := range m.Levels {
 		l := &m.Levels[i]
 		v.expected[l.Results] = true
 		var c *outputCheck
-		for _, o := range all {
-			if o.level == l.Level {
-				c = &outputCheck{verifier: v, outputs: o}
-				defer c.close()
-			}
+		if m.holds(l.Level) {
+			c = &outputCheck{verifier: v, outputs: levelOutputs(m.Spec.Collect, l.Level), corrections: corrections}
+			defer c.close()
 		}
 		if l.Level > 0 {
 			evidence = nil
@@ -103,6 +105,7 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 		if whole {
 			v.compare(l, t)
 			tallies = append(tallies, t)
+			t, _ = corrections.recount(v.root, l.Level, t) // the file has just been read without an error
 		}
 		v.report.TakenOver += t.reused
 		if l.Level == 0 {
@@ -118,16 +121,29 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 		return err
 	}
 	v.checkLock(ctx, spec)
-	if err := v.table(ctx, m, spec); err != nil {
-		return err
-	}
 	if err := v.retries(ctx, m, spec); err != nil {
 		return err
 	}
 	v.known(manifestName, "result", options.ResultRoot, m.ResultRoot)
 	v.known(manifestName, "reduce", options.ReduceRoot, m.ReduceRoot)
-	v.extras(v.expected)
-	return nil
+	v.fingerprint(manifestName, options.Fingerprint, m.Fingerprint())
+	if spec == nil { // nobody can tell which other files belong here
+		return nil
+	}
+	v.report.Native = runsNativeCode(spec)
+	v.commitment(m, spec, options)
+	if err := v.inputs(ctx, m.Inputs, func(l *inputList) { l.addJobFolder(spec) }); err != nil {
+		return err
+	}
+	err := v.table(ctx, m, spec)
+	v.extras()
+	return err
+}
+
+func runsNativeCode(spec *task.JobSpec) bool {
+	_, examiner := spec.Examiner()
+	meters := []uint16{spec.Meter, spec.MeterOf(spec.Levels() - 1), examiner}
+	return slices.ContainsFunc(meters, func(meter uint16) bool { return task.PlatformOf(meter).Native() })
 }
 
 // known compares a root with what is known from elsewhere. That the root follows from the results was checked before.
@@ -152,6 +168,7 @@ func (v *verifier) specification(m *Manifest) *task.JobSpec {
 		v.report.add(specName, "%v", err)
 		return nil
 	}
+	v.identity(specName, b, m.Job, m.Salt, m.Format)
 	text, err := encodeJSON(newSpecText(spec))
 	shown, err2 := encodeJSON(&m.Spec)
 	if err != nil || err2 != nil || !bytes.Equal(text, shown) || m.Name != spec.Name {
@@ -190,7 +207,7 @@ func (v *verifier) results(ctx context.Context, l *ManifestLevel, c *outputCheck
 			e.result(r)
 		}
 		if c != nil {
-			return c.result(ctx, r)
+			return c.resultWithErratum(ctx, r)
 		}
 		return ctx.Err()
 	})
@@ -234,7 +251,7 @@ func showRoot(d task.Digest) string {
 }
 
 // extras names what lies in the folder and does not belong there.
-func (v *verifier) extras(expected map[string]bool) {
+func (v *verifier) extras() {
 	entries, err := readFolder(v.root, ".")
 	if err != nil {
 		v.unreadable(".", err)
@@ -243,9 +260,9 @@ func (v *verifier) extras(expected map[string]bool) {
 	for _, e := range entries {
 		switch name := e.Name(); {
 		case fsutil.IsLitter(name):
-		case !expected[name]:
+		case !v.expected[name]:
 			v.extra(name, e)
-		case !e.IsDir() && slices.Contains([]string{tasksName, reducedName, sheavesName, keysName, errataName, provisionalName, indexName, UncheckedName}, name):
+		case !e.IsDir() && slices.Contains([]string{tasksName, reducedName, sheavesName, keysName, errataName, originalsName, provisionalName, indexName, inputsName, blobsName, UncheckedName}, name):
 			v.report.add(name, "expected a directory, found %s", kindOf(e.Type()))
 		}
 	}

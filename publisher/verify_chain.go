@@ -32,9 +32,9 @@ func VerifyChain(ctx context.Context, dir string, options VerifyOptions) (*Chain
 	}
 	defer root.Close()
 	found := &ChainReport{}
-	v := &chainVerifier{verifier: verifier{root: root, report: &found.Report}, found: found, options: options, ends: map[string]*link{}}
+	v := &chainVerifier{verifier: verifier{root: root, report: &found.Report, progress: options.Progress}, found: found, options: options, ends: map[string]*link{}}
 	if v.folder = v.chain(dir); v.folder != nil {
-		found.Chain = &v.folder.Manifest
+		found.Chain, found.Statement = &v.folder.Manifest, v.folder.Known()
 		if err := v.run(ctx); err != nil {
 			return found, err
 		}
@@ -62,6 +62,7 @@ func (v *verifier) chain(dir string) *ChainFolder {
 		v.report.add(chainSpecName, "%v", err)
 		return nil
 	}
+	v.identity(chainSpecName, b, m.Chain, m.Salt, m.Format)
 	if m.Name != chain.Name || !slices.EqualFunc(m.Steps, chain.Steps, func(held ManifestStep, s task.Step) bool {
 		return fits(&s, held.Name, len(held.Rounds), m.State)
 	}) {
@@ -117,22 +118,23 @@ func (v *chainVerifier) run(ctx context.Context) error {
 	}
 	v.known(chainManifestName, "result", v.options.ResultRoot, root)
 	v.known(chainManifestName, "reduce", v.options.ReduceRoot, reduced)
+	v.fingerprint(chainManifestName, v.options.Fingerprint, v.folder.Fingerprint())
 	if len(result) > 0 {
-		files, size := v.report.Files, v.report.Bytes
-		if err := (&outputCheck{verifier: &v.verifier}).files(ctx, resultName, result); err != nil {
+		if err := v.uncounted(ctx, resultName, result); err != nil {
 			return err
 		}
-		v.report.Files, v.report.Bytes = files, size // copies do not count
 	}
 	failedLocally := m.Cluster == task.ClusterID{} && (m.State != stateDone || v.report.Errors+v.report.Failed+v.report.Unreduced > 0)
-	v.extras(map[string]bool{chainManifestName: true, chainSpecName: true, stepsName: true, resultName: len(result) > 0, earlierName: failedLocally})
-	return nil
+	v.expected = map[string]bool{chainManifestName: true, chainSpecName: true, stepsName: true, resultName: len(result) > 0, earlierName: failedLocally}
+	err := v.inputs(ctx, m.Inputs, v.folder.listInputs)
+	v.extras()
+	return err
 }
 
 // job verifies one job by itself.
 func (v *chainVerifier) job(ctx context.Context, step int, round uint32) error {
 	name := roundFolder(&v.folder.Chain.Steps[step], round)
-	r, err := Verify(ctx, v.folder.JobDir(step, round), VerifyOptions{LogKey: v.options.LogKey, OpenProof: v.options.OpenProof})
+	r, err := Verify(ctx, v.folder.JobDir(step, round), VerifyOptions{LogKey: v.options.LogKey, OpenProof: v.options.OpenProof, Progress: v.progress})
 	if errors.Is(err, ErrManifest) {
 		v.report.add(name, "it is missing, or has no %s", manifestName)
 		return nil
@@ -153,7 +155,7 @@ func (r *Report) include(dir string, part *Report) {
 		r.add(dir+"/"+p.File, "%s", p.Text)
 	}
 	r.More, r.Bytes = r.More+part.More, r.Bytes+part.Bytes
-	r.Refuted = r.Refuted || part.Refuted
+	r.Native = r.Native || part.Native
 	r.TrustedSites, r.Sites = r.TrustedSites || part.TrustedSites, protocol.AddSiteResults(r.Sites, part.Sites...)
 	for sum, n := range map[*uint64]uint64{
 		&r.Released: part.Released, &r.Failed: part.Failed, &r.Errors: part.Errors, &r.Empty: part.Empty, &r.Unreduced: part.Unreduced,
@@ -207,7 +209,7 @@ func (v *chainVerifier) readBy(job *JobFolder, s *task.Step, previous *link) (re
 		if l.Name == task.PreviousRound {
 			from = previous
 		}
-		read := within(job.Spec.Results, task.ResultsDir+"/"+l.Name+"/")
+		read := linked(job.Spec, l)
 		if !l.Job.IsZero() {
 			if results = append(results, read...); !slices.Contains(v.found.Outside, l.Job) {
 				v.found.Outside = append(v.found.Outside, l.Job)
@@ -239,6 +241,11 @@ func (j *JobFolder) asRead(name string, read []task.Input) (result *task.JobResu
 		return !slices.Equal(within(read, dir), within(files, dir))
 	})
 	return j.resultWith(known), len(known) < len(j.corrected)
+}
+
+// linked returns the results that a job has read through a link.
+func linked(spec *task.JobSpec, l task.Link) []task.Input {
+	return within(spec.Results, task.ResultsDir+"/"+l.Name+"/")
 }
 
 func within(files []task.Input, dir string) []task.Input {

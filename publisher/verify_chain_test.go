@@ -55,13 +55,20 @@ func (c *fakeChain) fetch(t *testing.T, dir string) {
 
 func (c *fakeChain) fetchWith(t *testing.T, dir string, options publisher.FetchOptions) {
 	t.Helper()
+	if _, err := publisher.FetchChain(t.Context(), c, c.chainView(), &c.chain, dir, options, func(uint64, uint64) {}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (c *fakeChain) chainView() *protocol.JobView {
 	step := protocol.StepView{Name: "train"}
 	for _, j := range c.rounds {
 		step.Rounds = append(step.Rounds, protocol.RoundView{Job: j.id})
 	}
-	view := protocol.JobView{Job: task.JobID{9}, Project: "examples", State: "done", Chain: &protocol.ChainView{Steps: []protocol.StepView{step}}}
-	if _, err := publisher.FetchChain(t.Context(), c, &view, &c.chain, dir, options, func(uint64, uint64) {}); err != nil {
-		t.Fatal(err)
+	salt := task.JobID{9}
+	return &protocol.JobView{
+		Job: task.JobIDOf(salt, protocol.EncodeChain(&c.chain)), Salt: salt[:], Project: "examples", State: "done",
+		Chain: &protocol.ChainView{Steps: []protocol.StepView{step}},
 	}
 }
 

@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -20,6 +21,7 @@ import (
 type outputCheck struct {
 	*verifier
 	outputs
+	corrections errata
 
 	stdout *os.File // nil before it is needed, and where it cannot be read
 	opened bool
@@ -37,6 +39,26 @@ func (s *taskSet) add(i uint64) {
 }
 
 func (s taskSet) has(i uint64) bool { return i/64 < uint64(len(s)) && s[i/64]&(1<<(i%64)) != 0 }
+
+// resultWithErratum checks the outputs of a result, and those of its correction if it has one.
+func (c *outputCheck) resultWithErratum(ctx context.Context, l *ResultLine) error {
+	right := c.corrections.apply(c.level, l)
+	switch {
+	case right == l:
+		return c.result(ctx, l)
+	case c.report.Manifest.predatesFormat3():
+		return cmp.Or(c.result(ctx, l), c.files(ctx, errataFolder(c.level, l.Index), right.Files))
+	}
+	return cmp.Or(c.result(ctx, right), c.files(ctx, originalsFolder(c.level, l.Index), l.Files))
+}
+
+// uncounted checks a directory that should hold exactly these files, which are not counted as outputs.
+func (v *verifier) uncounted(ctx context.Context, dir string, want []task.OutputFile) error {
+	files, size := v.report.Files, v.report.Bytes
+	err := (&outputCheck{verifier: v}).files(ctx, dir, want)
+	v.report.Files, v.report.Bytes = files, size
+	return err
+}
 
 // result checks the outputs of one result. An error means ctx's end.
 func (c *outputCheck) result(ctx context.Context, l *ResultLine) error {
@@ -105,6 +127,9 @@ func (c *outputCheck) right(f *task.OutputFile) {
 		c.report.Reduced++
 	}
 	c.report.Bytes += f.Size
+	if c.progress != nil {
+		c.progress(f.Size)
+	}
 }
 
 // finish looks for what is there beyond the results.
@@ -240,7 +265,7 @@ func (c *outputCheck) claim(name string, there map[string]fs.DirEntry) bool {
 }
 
 // maxEntries bounds how much of one folder is looked at: none that was fetched has as many.
-const maxEntries = 100_000
+const maxEntries = 2 * task.MaxTableFiles
 
 func readFolder(root *os.Root, dir string) ([]fs.DirEntry, error) {
 	f, err := root.Open(dir)

@@ -124,7 +124,7 @@ func (g *Gatherer) Sweep(a *app, s *cli.Session, t table.Table, fetched task.Job
 			other := filepath.Join(temporary, id.String())
 			j, err := s.KeptJob(a.Context, id)
 			if err == nil {
-				_, err = s.Download(a.Context, j, other, publisher.FetchOptions{}, nil)
+				_, err = s.Download(a.Context, j, other, publisher.FetchOptions{WithoutInputs: true}, nil)
 			}
 			return other, err
 		})

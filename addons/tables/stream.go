@@ -228,7 +228,7 @@ func (s *stream) runOnCluster(ctx context.Context, b batch, dir string) error {
 	}
 	j, err := s.session.KeptJob(ctx, id)
 	if err == nil {
-		_, err = s.session.Download(ctx, j, dir, publisher.FetchOptions{}, func(uint64, uint64) {})
+		_, err = s.session.Download(ctx, j, dir, publisher.FetchOptions{WithoutInputs: true}, func(uint64, uint64) {})
 	}
 	return err
 }

@@ -71,9 +71,6 @@ func (c *Client) Download(ctx context.Context, j protocol.JobView, dir string, o
 func (c *Client) download(ctx context.Context, from publisher.Source, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
 	if j.Chain == nil {
 		f, err := publisher.Fetch(ctx, from, j.Job, dir, options)
-		if err == nil {
-			err = c.checkCommitment(ctx, j, f.Manifest.ResultRoot)
-		}
 		if err != nil {
 			return nil, err
 		}

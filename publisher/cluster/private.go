@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"io"
 
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -10,43 +12,36 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// checkCommitment makes sure that the results of a job that is or was private are those that the public log fixed when
-// they became final. root is computed from the results themselves.
-func (c *Client) checkCommitment(ctx context.Context, j protocol.JobView, root task.Digest) error {
-	if j.Private == nil || root.IsZero() {
-		return nil
-	}
-	j, err := c.Job(ctx, j.Job) // it may have ended during the download
-	if err != nil {
-		return err
-	}
-	spec, err := c.Spec(ctx, j.Job)
-	if err != nil {
-		return err
-	}
-	entry, err := c.provedEntry(ctx, j.Private.Commitment)
-	if err != nil {
-		return err
-	}
-	if said, ok := entry.What.(*protocol.AnnouncedCommitment); !ok || *said != (protocol.AnnouncedCommitment{Job: j.Job, Commitment: spec.Private.Conceal(root)}) {
-		return publisher.CodeCheckFailed.Errorf("the results do not match the commitment in entry %d of the public log; do not use them, and tell the cluster's operator", j.Private.Commitment)
-	}
-	c.logf("The results match their commitment, which is entry %d of the public log, from %s UTC.", j.Private.Commitment, terminal.DateText(entry.Time))
-	return nil
+var _ publisher.ReviewSource = source{}
+
+// Input signs its request if the cluster asks for that, so only a private job's readers get the job's files.
+func (s source) Input(ctx context.Context, digest task.Digest, offset int64) (io.ReadCloser, error) {
+	return s.account.Open(ctx, protocol.PathBlobs+digest.String(), offset, nil)
 }
 
-func (c *Client) provedEntry(ctx context.Context, number uint64) (none protocol.LogEntry, _ error) {
-	key, err := publiclog.ReadKey(ctx, c.account.Log())
+// Commitment makes sure that the results of a job that is or was private are those that the public log fixed when they
+// became final.
+func (s source) Commitment(ctx context.Context, want protocol.AnnouncedCommitment) (_ []byte, logKey string, _ error) {
+	j, err := s.Job(ctx, want.Job) // it may have ended during the download
 	if err != nil {
-		return none, err
+		return nil, "", err
 	}
-	log, err := publiclog.Open(ctx, c.account.Log(), key)
+	number := cmp.Or(j.Private, &protocol.PrivateView{}).Commitment
+	if logKey, err = publiclog.ReadKey(ctx, s.account.Log()); err != nil {
+		return nil, "", err
+	}
+	log, err := publiclog.Open(ctx, s.account.Log(), logKey)
 	if err != nil {
-		return none, err
+		return nil, "", err
 	}
 	proof, err := log.Prove(ctx, number)
 	if err != nil {
-		return none, err
+		return nil, "", err
 	}
-	return protocol.DecodeLogEntry(proof.Entry)
+	when, ok := publisher.CommittedAt(proof.Entry, want)
+	if !ok {
+		return nil, "", publisher.CodeCheckFailed.Errorf("the results do not match the commitment in entry %d of the public log; do not use them, and tell the cluster's operator", number)
+	}
+	s.logf("The results match their commitment, which is entry %d of the public log, from %s UTC.", number, terminal.DateText(when))
+	return proof.Text(), logKey, nil
 }

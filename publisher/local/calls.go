@@ -55,6 +55,9 @@ func tryTask(say func(format string, args ...any)) publisher.TryTask {
 // its own. It also repeats the tasks that left links, except in a chain, whose later steps would not read them.
 // As on a cluster, each repetition is a job that continues j.
 func (j *Job) retryLost(ctx context.Context, runner sandbox.Runner, cores int, w Watcher) error {
+	if !j.Spec.Continues.IsZero() { // it is a fetched part of a sweep, which has its own retries
+		return nil
+	}
 	for queue := []*Job{j}; len(queue) > 0; queue = queue[1:] {
 		job := queue[0]
 		repeatable := job.Spec.Packed() || job.Spec.Image != nil && j.round.Step == nil
@@ -100,7 +103,10 @@ func (j *Job) Retries() []*Job {
 // ReadRows puts a result of level 0 into the Table of the job that is being run, and returns the rows that changed.
 func (p Progress) ReadRows(t table.Table, reader table.Reader) ([]table.Row, error) {
 	spec := &p.job.Spec
-	first := spec.Point(p.Index) * spec.PerTask()
+	first := p.Index * spec.PerTask()
+	if spec.Rows() < uint64(len(t.Rows)) { // a retry computes only some rows of the table
+		first = spec.Point(p.Index) * spec.PerTask()
+	}
 	rows := t.Rows[first:min(first+spec.PerTask(), uint64(len(t.Rows)))]
 	for k := range rows {
 		rows[k].Job, rows[k].Spec, rows[k].Task, rows[k].Call = p.job.ID, spec, p.Index, uint32(k)

@@ -142,7 +142,7 @@ func (c *Chain) Run(ctx context.Context, runner sandbox.Runner, cores int, w Wat
 	roots := make([][]task.RoundRoots, len(c.plan.Chain.Steps))
 	finished := map[string]bool{}
 	for i, s := range c.plan.Chain.Steps {
-		if slices.ContainsFunc(s.After, func(l task.Link) bool { return !finished[l.Name] }) {
+		if slices.ContainsFunc(s.After, func(l task.Link) bool { return l.Job.IsZero() && !finished[l.Name] }) {
 			continue
 		}
 		var err error
@@ -311,6 +311,10 @@ func (c *Chain) next(step int, round uint32) (*publisher.Plan, *task.Stop) {
 	var results []task.Input
 	var blobs []publisher.Blob
 	for _, l := range links {
+		if !l.Job.IsZero() {
+			results = append(results, c.plan.OutsideResults(step, l)...)
+			continue
+		}
 		from, stop := c.ends[l.Name], task.Stop{Step: s.Name, Source: l.Name}
 		if l.Name == task.PreviousRound {
 			from, stop = c.ends[s.Name], task.Stop{Step: s.Name, Round: round - 1}

@@ -203,7 +203,7 @@ func (f *Files) openBlob(ctx context.Context, d task.Digest) (io.ReadCloser, err
 		return f.Elsewhere(ctx, d)
 	}
 	if i < 0 {
-		return nil, fmt.Errorf("the job refers to %s, which is not one of its files", d)
+		return nil, fmt.Errorf("the job needs the file with the digest %s, which is not on this machine", d)
 	}
 	return f.plan.Blobs[i].Open(ctx)
 }

@@ -51,7 +51,7 @@ type Options struct {
 	id task.JobID
 }
 
-// Open prepares a job, or a chain without links to other jobs.
+// Open prepares a job, or a chain.
 func Open(plan *publisher.ChainPlan, o Options) (Work, error) {
 	if job := plan.Job(); job != nil {
 		return openJob(job, o.id)

@@ -257,12 +257,12 @@ func (r *Referee) CheckFolder(ctx context.Context, dir string) (report Report, _
 		if _, err := checkSpec(chain.Manifest.Chain, r.currentView(ctx, chain.Manifest.Chain).Salt, protocol.EncodeChain(chain.Chain)); err != nil {
 			return nil, err
 		}
-		dirs = nil
-		for step, s := range chain.Manifest.Steps {
-			for round := range uint32(len(s.Rounds)) {
-				dirs = append(dirs, chain.JobDir(step, round+1))
-			}
+		shared, err := chain.Inputs()
+		if err != nil {
+			return nil, err
 		}
+		r.Offer(shared)
+		dirs = chain.JobDirs()
 	}
 	for k, dir := range dirs {
 		folder, err := publisher.ReadJobFolder(dir)

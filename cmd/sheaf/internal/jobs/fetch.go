@@ -6,7 +6,6 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
@@ -22,7 +21,8 @@ import (
 type fetchCommand struct {
 	Job         string `arg:"" help:"The job's ID or name."`
 	Out         string `help:"Directory for the results. It must be new, empty, or from an earlier fetch of the same job." placeholder:"DIR"`
-	OnlyReduced bool   `help:"If the job has a reduction, fetch only its output."`
+	OnlyReduced bool   `help:"If the job has a reduction, fetch only its output. Implies --no-inputs."`
+	NoInputs    bool   `help:"Leave out the programs and inputs, which only recomputing needs."`
 	OnlyLast    bool   `help:"If it is a chain, fetch only its last job."`
 	tables.GatherFlag
 	cli.ResultFlags
@@ -64,17 +64,17 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	if err != nil {
 		return err
 	}
-	width, people := a.Width()
-	last := time.Now()
-	progress := func(p publisher.Progress) {
-		if people && j.Chain == nil && time.Since(last) > 200*time.Millisecond {
-			last = time.Now()
-			line := fmt.Sprintf("%s %d of %d outputs, %s", terminal.Bar(p.Files, p.AllFiles, 24), p.Files, p.AllFiles, quantity.BytesText(p.Bytes))
-			fmt.Fprintf(a.Stdout, "\r\x1b[K%s", terminal.ClipLine(line, width))
+	status, _ := a.StatusLine()
+	options := publisher.FetchOptions{OnlyReduced: c.OnlyReduced, WithoutInputs: c.NoInputs || c.OnlyReduced || c.Out == ""}
+	options.Progress = func(p publisher.Progress) {
+		if p.InputBytes > 0 {
+			status("Fetching programs and inputs: %s", quantity.BytesText(p.InputBytes))
+		} else if j.Chain == nil {
+			status("%s %d of %d outputs, %s", terminal.Bar(p.Files, p.AllFiles, 24), p.Files, p.AllFiles, quantity.BytesText(p.Bytes))
 		}
 	}
 	jobDone, erase := a.Progress()
-	f, err := s.Download(a.Context, j, out, publisher.FetchOptions{OnlyReduced: c.OnlyReduced, Progress: progress}, jobDone)
+	f, err := s.Download(a.Context, j, out, options, jobDone)
 	erase()
 	if publisher.CodeOf(err) == publisher.CodeUnavailable || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w; run the same command again to continue", err)
@@ -92,7 +92,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	report, failures := c.report(j, f), shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}
 	report.Gathered = g.Done
 	if c.Out == "" {
-		report.Result, report.Table = "", ""
+		report.Result, report.Table, report.Verify = "", "", ""
 		a.Print(report)
 		if j.Chain != nil {
 			showMarked(a, j.Chain)
@@ -111,8 +111,19 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	}
 	a.Say("Fetched %s (%s) into %s.", what, quantity.BytesText(f.Bytes), dir)
 	failures.tell(a, cli.ShowText(j.Job, s.Servers()))
+	if f.Errata > 0 {
+		a.Say("%s turned out to be wrong after becoming final. The outputs here are the corrected ones. The result root covers the wrong ones, which are kept in originals/ and listed in errata.ndjson.", terminal.Plural(f.Errata, "result"))
+	}
 	details(a, j, f)
-	a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
+	showMissingInputs(a, f.MissingInputs)
+	if !report.ResultRoot.IsZero() {
+		a.Say("Result root:  %s", report.ResultRoot)
+	}
+	if report.Complete {
+		a.Say("Anyone with a copy of the directory can check it, offline, with:\n  %s", report.Verify)
+	} else {
+		a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
+	}
 	return g.Show(a.Say)
 }
 
@@ -128,48 +139,58 @@ func lastJob(a *app, s *cli.Session, j protocol.JobView) (protocol.JobView, erro
 	return s.Job(a.Context, last)
 }
 
-// fetchReport is what sheaf job fetch prints with --json. The counts are those of publisher.Fetched.
+// fetchReport is what sheaf job fetch prints with --json.
 type fetchReport struct {
-	Bytes       int64       `json:"bytes"`
-	Complete    bool        `json:"complete"`
+	Job      task.JobID `json:"job"`
+	State    string     `json:"state"`
+	Complete bool       `json:"complete"`
+	Out      string     `json:"out"`
+	publisher.Fetched
+
 	Errata      uint64      `json:"errata,omitempty"`
-	Errors      uint64      `json:"errors"`
-	Failed      uint64      `json:"failed"`
-	Files       uint64      `json:"files"`
-	Job         task.JobID  `json:"job"`
 	Jobs        *int        `json:"jobs,omitempty"`   // of a chain
 	Marked      *int        `json:"marked,omitempty"` // of a chain
-	Out         string      `json:"out"`
 	Provisional uint64      `json:"provisional,omitempty"`
-	ReduceRoot  task.Digest `json:"reduce_root,omitzero"`
-	Reduced     uint64      `json:"reduced"`
-	Unreduced   uint64      `json:"reduction_errors"`
 	Result      string      `json:"result,omitempty"` // the directory with a chain's last result
-	ResultRoot  task.Digest `json:"result_root,omitzero"`
-	Released    uint64      `json:"results"`
-	Reused      uint64      `json:"reused"`
-	State       string      `json:"state"`
 	Table       string      `json:"table,omitempty"`
-	Empty       uint64      `json:"without_output"`
+	ResultRoot  task.Digest `json:"result_root,omitzero"`
+	ReduceRoot  task.Digest `json:"reduce_root,omitzero"`
+	Fingerprint task.Digest `json:"fingerprint,omitzero"`
+	Verify      string      `json:"verify_command,omitempty"`
 
 	Gathered []publisher.Gathered `json:"gathered,omitempty"`
 }
 
-func (c *fetchCommand) report(j protocol.JobView, f *publisher.FetchedChain) fetchReport {
-	r := fetchReport{
-		Job: j.Job, Out: c.Out, Files: f.Files, Bytes: f.Bytes, Reused: f.Reused, Reduced: f.Reduced, Errata: f.Errata,
-		Released: f.Released, Errors: f.Errors, Failed: f.Failed, Empty: f.Empty, Unreduced: f.Unreduced,
+// pin adds the command with which a reviewer checks a complete directory.
+func (r *fetchReport) pin(fingerprint task.Digest) {
+	r.Fingerprint = fingerprint
+	r.Verify = fmt.Sprintf("sheaf verify %s --root %s --fingerprint %s --sample 300", terminal.ShellWord(r.Out), r.ResultRoot, fingerprint)
+}
+
+// showMissingInputs names the programs and inputs that a directory lacks.
+func showMissingInputs(a *app, names []string) {
+	if len(names) > 0 {
+		a.Say("The cluster no longer had %s: %s. Recomputing needs the original files, which sheaf verify takes with --from JOBFILE.",
+			terminal.Count(len(names), "program or input", "programs or inputs"), quantity.Clip(strings.Join(names, ", "), 400))
 	}
+}
+
+func (c *fetchCommand) report(j protocol.JobView, f *publisher.FetchedChain) fetchReport {
+	r := fetchReport{Job: j.Job, Out: c.Out, Fetched: f.Fetched, Errata: f.Errata}
 	if j.Chain != nil {
 		m := &f.Folder.Manifest
 		r.State, r.ResultRoot, r.Jobs, r.Marked = m.State, m.ResultRoot, &f.Jobs, &j.Chain.Marked
 		if publisher.Done.Is(m.State) {
 			r.Complete, r.Result = true, f.Folder.ResultDir()
+			r.pin(f.Folder.Fingerprint())
 		}
 		return r
 	}
 	m := f.Manifest
 	r.State, r.ResultRoot, r.ReduceRoot, r.Complete = m.State, m.ResultRoot, m.ReduceRoot, m.Complete()
+	if r.Complete {
+		r.pin(m.Fingerprint())
+	}
 	if m.Provisional != nil {
 		r.Provisional = m.Provisional.Count
 	}
@@ -205,24 +226,13 @@ func (c *fetchCommand) showJob(a *app, _ protocol.JobView, f *publisher.FetchedC
 	} else if m.Spec.Collect == task.CollectTable && !c.OnlyReduced {
 		a.Say("There is no %s: a table holds at most %s tasks.", publisher.TableName, quantity.Grouped(table.MaxRows))
 	}
-	if e := m.Errata; e != nil {
-		a.Say("%s turned out to be wrong after becoming final. The original files are unchanged, because the result root covers them. The corrections are in %s and are listed in errata.ndjson.",
-			terminal.Plural(e.Count, "result"), filepath.Join(c.Out, "errata"))
-	}
-	if !m.ResultRoot.IsZero() {
-		a.Say("Result root:  %s", m.ResultRoot)
-	}
 }
 
 func showFetchedChain(a *app, j protocol.JobView, f *publisher.FetchedChain) {
-	if f.Errata > 0 {
-		a.Say("%s turned out to be wrong after becoming final. The corrections are in each job's errata directory.", terminal.Plural(f.Errata, "result"))
-	}
 	showMarked(a, j.Chain)
 	switch m := &f.Folder.Manifest; publisher.State(m.State) {
 	case publisher.Done:
 		a.Say("Last result:  %s", f.Folder.ResultDir())
-		a.Say("Result root:  %s", m.ResultRoot)
 	case publisher.Running:
 		a.Say("The chain is running. Fetch into the same directory again later to get the rest.")
 	default:

@@ -17,7 +17,10 @@ import (
 type recomputeFlags struct {
 	Sample *uint64  `help:"Also recompute this many random tasks on this machine, and any reduction, to check that the results are right." placeholder:"N"`
 	Bound  *float64 `help:"Like --sample, with as many tasks as it takes to show that at most this fraction of the results is wrong, such as 0.01." placeholder:"RATE"`
-	From   string   `help:"The job file or script, if the cluster no longer has the programs and inputs." placeholder:"FILE"`
+	From   string   `help:"The job file, script or file of requests, if neither the directory nor the cluster has the programs and inputs." placeholder:"FILE"`
+	Model  []string `help:"With --from: the model, as it was given to sheaf job submit. Can be repeated." sep:"none" placeholder:"NAME[@REVISION]"`
+
+	AllowNative bool `help:"Agree to run the job's program even if it is native. Do so only if you would install its author's software yourself."`
 	cli.ServerFlags
 }
 
@@ -31,17 +34,37 @@ func (f *recomputeFlags) check() error {
 	if f.From != "" && !f.wanted() {
 		return terminal.Usagef("--from supplies the files for a sample; add --sample N or --bound RATE")
 	}
+	if f.From == "" && len(f.Model) > 0 {
+		return terminal.Usagef("--model belongs to the job that --from names; add --from FILE")
+	}
 	return nil
+}
+
+// agreeToNative asks before a native program runs. It cannot exempt the user's own jobs, because anyone can put the user's
+// key into a manifest.
+func (f *recomputeFlags) agreeToNative(a *app) error {
+	const risk = "this job has a native program, whose sandbox is weaker than WebAssembly's. Run it only if you would install its author's software yourself"
+	refusal := terminal.Usagef("nothing was recomputed: %s; to agree, add --allow-native", risk)
+	if !a.CanAsk() {
+		return refusal
+	}
+	return a.Ask("Careful: "+risk+".\nRun it?", refusal)
 }
 
 func (f *recomputeFlags) wanted() bool { return f.Sample != nil || f.Bound != nil }
 
 // recompute samples the results in a directory, which came from a cluster unless its ID is zero.
-func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string) (referee.Report, error) {
+func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string, native bool) (referee.Report, error) {
+	if native && !f.AllowNative {
+		if err := f.agreeToNative(a); err != nil {
+			return nil, err
+		}
+	}
+	a.Say("Recomputing a random sample on this machine.")
 	sample, bound := *cmp.Or(f.Sample, new(uint64)), *cmp.Or(f.Bound, new(float64))
-	r := referee.New(f.cluster(a, cluster), referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Progress: cli.SampleProgress(a)})
+	r := referee.New(f.cluster(a, cluster), referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Say: a.Warn, Progress: cli.SampleProgress(a)})
 	if f.From != "" {
-		file, err := (&tables.JobFlags{File: f.From}).Load(a, f.Python(a))
+		file, err := (&tables.JobFlags{File: f.From, Model: f.Model}).Load(a, f.Python(a))
 		if err != nil {
 			return nil, err
 		}

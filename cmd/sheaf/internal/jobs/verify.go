@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,44 +20,26 @@ import (
 
 // VerifyCommand is sheaf verify.
 type VerifyCommand struct {
-	Dir        string      `arg:"" help:"Directory written by sheaf job fetch, or a file written by sheaf statement." placeholder:"DIR"`
-	Root       task.Digest `help:"The result root, as shown on the job's page." placeholder:"DIGEST"`
-	ReduceRoot task.Digest `help:"The root of the reduction, as shown on the job's page." placeholder:"DIGEST"`
-	LogKey     string      `help:"The key of the cluster's public log, if you know it." aliases:"key" placeholder:"KEY"`
+	Dir         string      `arg:"" help:"Directory written by sheaf job fetch, or a file written by sheaf statement." placeholder:"DIR"`
+	Root        task.Digest `help:"The result root, as shown on the job's page." placeholder:"DIGEST"`
+	ReduceRoot  task.Digest `help:"The root of the reduction, as shown on the job's page." placeholder:"DIGEST"`
+	Fingerprint task.Digest `help:"The fingerprint that sheaf job fetch printed. Unlike the roots, it also covers what was computed, and any corrections." placeholder:"DIGEST"`
+	LogKey      string      `help:"The key of the cluster's public log, if you know it." aliases:"key" placeholder:"KEY"`
 	recomputeFlags
 }
 
 // verifyResult is what --json prints.
 type verifyResult struct {
-	OK          bool                `json:"ok"`
-	Job         task.JobID          `json:"job"`
-	Released    uint64              `json:"results"`
-	Failed      uint64              `json:"failed"`
-	Errors      uint64              `json:"errors"`
-	Empty       uint64              `json:"without_output"`
-	Files       uint64              `json:"files"`
-	Reduced     uint64              `json:"reduced"`
-	Unreduced   uint64              `json:"reduction_errors"`
-	Bytes       int64               `json:"bytes"`
-	ResultRoot  task.Digest         `json:"result_root,omitzero"`
-	ReduceRoot  task.Digest         `json:"reduce_root,omitzero"`
-	RetryRoots  []task.Digest       `json:"retry_roots,omitempty"`
-	Checked     uint64              `json:"checked,omitempty"`      // results of a job with a bound that others confirmed
-	Lots        uint64              `json:"lots_drawn,omitempty"`   // random draws that were repeated
-	Waiting     uint64              `json:"lots_waiting,omitempty"` // draws whose key or evidence is not published yet
-	Provisional uint64              `json:"provisional,omitempty"`  // additional results that were not final
-	TakenOver   uint64              `json:"taken_over,omitempty"`   // results from earlier jobs
-	Problems    []publisher.Problem `json:"problems,omitempty"`
-	More        int                 `json:"more_problems,omitempty"`
-	Chain       *verifiedChain      `json:"chain,omitempty"`
+	OK  bool       `json:"ok"`
+	Job task.JobID `json:"job"`
+	publisher.Report
 
-	TrustedSites bool                   `json:"trusted_sites,omitempty"`
-	Sites        []protocol.SiteResults `json:"confirmed_within,omitempty"`
-
-	Samples referee.Report `json:"samples,omitempty"` // with --sample or --bound, one for each job
-
-	Errata  uint64 `json:"errata,omitempty"`
-	Refuted bool   `json:"refuted,omitempty"`
+	ResultRoot task.Digest    `json:"result_root,omitzero"`
+	ReduceRoot task.Digest    `json:"reduce_root,omitzero"`
+	RetryRoots []task.Digest  `json:"retry_roots,omitempty"`
+	Chain      *verifiedChain `json:"chain,omitempty"`
+	Samples    referee.Report `json:"samples,omitempty"` // with --sample or --bound, one for each job
+	Refuted    bool           `json:"refuted,omitempty"`
 
 	local bool // the results were computed without a cluster
 }
@@ -78,13 +61,20 @@ func (v *verifiedChain) show(a *app) {
 		a.Say("%s", markedText(v.Marked))
 	}
 	for _, job := range v.Outside {
-		a.Say("The chain also read the result of job %s, which is not in this directory and was not checked.", job)
+		a.Say("The chain also read the result of job %s, which was not checked here.", job)
 	}
 }
 
 // verify checks the directory of a job or a chain. For a job, only the embedded Report is set.
 func (c *VerifyCommand) verify(a *app) (*publisher.ChainReport, error) {
-	options := publisher.VerifyOptions{ResultRoot: c.Root, ReduceRoot: c.ReduceRoot, LogKey: c.LogKey, OpenProof: openProof}
+	options := publisher.VerifyOptions{ResultRoot: c.Root, ReduceRoot: c.ReduceRoot, Fingerprint: c.Fingerprint, LogKey: c.LogKey, OpenProof: openProof}
+	status, erase := a.StatusLine()
+	defer erase()
+	var checked int64
+	options.Progress = func(bytes int64) {
+		checked += bytes
+		status("Checking the files: %s", quantity.BytesText(checked))
+	}
 	if publisher.IsChainFolder(c.Dir) {
 		return publisher.VerifyChain(a.Context, c.Dir, options)
 	}
@@ -96,8 +86,8 @@ func (c *VerifyCommand) verify(a *app) (*publisher.ChainReport, error) {
 }
 
 func (c *VerifyCommand) verifyStatement(a *app) error {
-	if !c.Root.IsZero() || !c.ReduceRoot.IsZero() || c.wanted() {
-		return terminal.Usagef("%s is a statement, which has no result root; leave out --root, --reduce-root, --sample and --bound", c.Dir)
+	if !cmp.Or(c.Root, c.ReduceRoot, c.Fingerprint).IsZero() || c.wanted() {
+		return terminal.Usagef("%s is a statement, which has no result root; leave out --root, --reduce-root, --fingerprint, --sample and --bound", c.Dir)
 	}
 	command := commons.VerifyStatementCommand{File: c.Dir, Key: c.LogKey}
 	return command.Run(a)
@@ -120,13 +110,7 @@ func (c *VerifyCommand) Run(a *app) error {
 	if err != nil && !errors.Is(err, publisher.ErrNotVerified) {
 		return fmt.Errorf("%s: %w", c.Dir, err)
 	}
-	r := verifyResult{
-		OK: err == nil, Released: report.Released, Failed: report.Failed, Errors: report.Errors,
-		Empty: report.Empty, Files: report.Files, Reduced: report.Reduced, Unreduced: report.Unreduced, Bytes: report.Bytes,
-		Checked: report.Checked, Lots: report.Lots, Waiting: report.Waiting, Problems: report.Problems, More: report.More,
-		Provisional: report.Provisional, TakenOver: report.TakenOver, TrustedSites: report.TrustedSites, Sites: report.Sites,
-		Errata: report.Errata, Refuted: report.Refuted, RetryRoots: publisher.RetryRoots(c.Dir),
-	}
+	r := verifyResult{OK: err == nil, Report: report.Report, Refuted: report.Statement.Is(protocol.SampleRefuted), RetryRoots: publisher.RetryRoots(c.Dir)}
 	var cluster task.ClusterID
 	if m := report.Manifest; m != nil {
 		r.Job, r.ResultRoot, r.ReduceRoot, cluster = m.Job, m.ResultRoot, m.ReduceRoot, m.Cluster
@@ -137,8 +121,9 @@ func (c *VerifyCommand) Run(a *app) error {
 	}
 	r.local = cluster.IsZero()
 	c.show(a, r)
+	r.OK = r.OK && !r.Refuted
 	if r.OK && c.wanted() {
-		if r.Samples, err = c.recompute(a, cluster, c.Dir); err != nil {
+		if r.Samples, err = c.recompute(a, cluster, c.Dir, report.Native); err != nil {
 			return err
 		}
 		r.OK = r.Samples.Complete()
@@ -158,19 +143,37 @@ func (c *VerifyCommand) conclude(a *app, r verifyResult) error {
 		if !r.OK {
 			return terminal.Told(terminal.ExitFailed)
 		}
-		if !r.local && r.Chain == nil && !r.Samples[0].SpecChecked {
-			a.Say("The job's ID could not vouch for its specification, so make sure that manifest.json describes the computation that you expect.")
-		}
 	case !r.OK:
 		return terminal.Told(terminal.ExitInvalid)
-	case r.Refuted:
-		a.Say(cli.RefutedText)
-	case r.Errata > 0:
-		a.Say("The files are intact, but %s turned out to be wrong. The corrections are in the errata directory.", terminal.Plural(r.Errata, "result"))
 	case !r.local && r.Released > 0:
 		a.Say("This shows that the files are intact, not that the results are right. To recompute some of them, add --sample N or --bound RATE.")
 	}
 	return nil
+}
+
+// showOrigin says how far the results of an intact directory are tied to their job, and what its author claims.
+func (c *VerifyCommand) showOrigin(a *app, r verifyResult) {
+	a.Say("Fingerprint:  %s", r.Fingerprint)
+	switch {
+	case !c.Fingerprint.IsZero():
+		a.Say("The fingerprint matches, so this is the same job, with the same specification and results.")
+	case r.local:
+		a.Say("To be sure that nobody replaced the whole directory, compare the root with the one that sheaf job run printed.")
+	case r.Unbound:
+		a.Say("This directory cannot show that its specification belongs to the job's ID, and the root covers only the results. Check in manifest.json what was computed, or ask the author for the --fingerprint.")
+	default:
+		a.Say("The specification belongs to the job's ID. To be sure that nobody replaced the whole directory, compare the ID and the root with those on the job's page.")
+	}
+	if r.Committed > 0 {
+		a.Say("The results match the commitment from %s UTC in the public log with the key %s.", terminal.DateText(r.Committed), terminal.Printable(r.Manifest.CommitmentKey))
+	} else if r.Private {
+		a.Say("The job is or was private, but this directory has no proof of its commitment in the public log. Fetch the finished job again to get one.")
+	}
+	if r.Errata > 0 {
+		a.Say("%s turned out to be wrong after becoming final; see errata.ndjson. The result root covers the wrong originals, NOT the corrections. Only the fingerprint covers those.", terminal.Plural(r.Errata, "result"))
+	}
+	showMissingInputs(a, r.MissingInputs)
+	a.Say("According to the directory's author, the results are %s.", r.Statement)
 }
 
 func showRetryRoots(say func(string, ...any), roots []task.Digest) {
@@ -201,9 +204,9 @@ func openProof(proof []byte, logKey string) ([]byte, error) {
 }
 
 func (c *VerifyCommand) show(a *app, r verifyResult) {
-	remedy, why, rootSource := "after the download. Fetch it again", cli.ShowText(r.Job, "URL"), "on the job's page"
+	remedy, why := "after the download. Fetch it again", cli.ShowText(r.Job, "URL")
 	if r.local {
-		remedy, why, rootSource = "after the run. Run the job again with a new --out directory", "sheaf job table "+terminal.ShellWord(c.Dir), "that sheaf job run printed"
+		remedy, why = "after the run. Run the job again with a new --out directory", "sheaf job table "+terminal.ShellWord(c.Dir)
 	}
 	for _, p := range r.Problems {
 		a.Say("WRONG  %s", p)
@@ -216,6 +219,8 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 		return
 	}
 	switch {
+	case r.Refuted:
+		a.Say("NOT verified: the files of job %s are intact, but some of its results are known to be wrong.", r.Job)
 	case r.Released == 0 && r.Provisional > 0:
 		a.Say("No task of job %s was final when you fetched it.", r.Job)
 	case r.Released == 0:
@@ -254,7 +259,5 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 	if !r.ReduceRoot.IsZero() {
 		a.Say("Reduce root:  %s", r.ReduceRoot)
 	}
-	if c.Root.IsZero() && !r.ResultRoot.IsZero() {
-		a.Say("To be sure that nobody replaced the whole directory, compare the root with the one %s.", rootSource)
-	}
+	c.showOrigin(a, r)
 }
