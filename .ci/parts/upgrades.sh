@@ -20,7 +20,8 @@ rolling() {
 
   step "$last reads the same state from a log"
   go test -C "$RELEASED/$last" -vet=off -c -o "$BUILT/state.test" ./coordinator/state
-  tests ./coordinator/state -run TestTheLastReleaseReadsTheSame -args -released "$BUILT/state.test"
+  version=$(sed -n 's/^const current uint16 = //p' "$RELEASED/$last/coordinator/state/command.go")
+  tests ./coordinator/state -run TestTheLastReleaseReadsTheSame -args -released "$BUILT/state.test" -released-version "$version"
 }
 
 check long year "$OPERATOR $AGENT $HARNESS"

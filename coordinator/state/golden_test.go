@@ -29,6 +29,8 @@ var writeGolden = flag.Bool("golden", false, "write the log and the snapshot of 
 // lastRelease is this package's test as the last release had it; .ci/run builds it.
 var lastRelease = flag.String("released", "", "the last release's test of this package, which is to read what this one writes")
 
+var releasedVersion = flag.Uint("released-version", uint(state.Newest-1), "the newest cluster version that -released knows")
+
 const goldenDir = "testdata/golden"
 
 // goldenWorld is a cluster's life with every command in it that a version knows.
@@ -294,13 +296,9 @@ func TestTheLastReleaseReadsTheSame(t *testing.T) {
 	if *lastRelease == "" {
 		t.Skip("it takes the last release's test of this package: -released PATH")
 	}
-	versions, err := filepath.Glob(filepath.Join(goldenDir, "*", "fields"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	dir := t.TempDir()
 	for seed := range uint64(8) {
-		writeGoldenTo(t, filepath.Join(dir, goldenDir, fmt.Sprint(seed)), goldenWorld(t, seed, uint16(len(versions))))
+		writeGoldenTo(t, filepath.Join(dir, goldenDir, fmt.Sprint(seed)), goldenWorld(t, seed, uint16(*releasedVersion)))
 	}
 	cmd := exec.CommandContext(t.Context(), *lastRelease, "-test.run", "TestGoldenLogsAndSnapshotsAreRead", "-test.v")
 	cmd.Dir = dir

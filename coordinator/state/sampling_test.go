@@ -516,3 +516,25 @@ func TestSamplingHoldsUnderChaos(t *testing.T) {
 		t.Errorf("%d hosts were convicted and %d levels certified: too few to show anything", convicted, certified)
 	}
 }
+
+// A referee's client does not try whether a program resumes exactly. That is safe because it judges only WebAssembly,
+// which always does.
+func TestARefereesClientGetsNoNativeDisputes(t *testing.T) {
+	w := newPinnedWorld(t, pinnedSpec(1, 2))
+	referee, facts := key(250), protocol.HostFacts{OS: "linux", Arch: "amd64", CPU: cpus['I']}
+	w.must(&state.Enrol{Request: w.request(referee), Account: publisher, HostName: "referee", Referee: "science", Facts: facts})
+	native := sampledJob{world: w.world, stage: w.stage}
+	job, _ := w.s.Job(w.s.JobOf(w.stage))
+	native.id = job.ID
+	native.attend(protocol.MaxStay)
+	w.vote("Ix Iy")
+	if w.s.Trust.Disputes(w.stage) != 1 || len(w.give(referee, w.stage, 0)) > 0 {
+		t.Error("want a native dispute that the client cannot take")
+	}
+	module := w.sampledJob("science", publisher, 1)
+	module.compute(0, right, 10)
+	module.compute(0, wrong, 20)
+	if len(w.give(referee, module.stage, 0)) != 1 {
+		t.Error("the client cannot take a dispute about WebAssembly either")
+	}
+}
