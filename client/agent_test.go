@@ -123,6 +123,8 @@ func (s *fakeSandbox) outcome(ctx context.Context, q sandbox.Request) (sandbox.O
 		return sandbox.Outcome{}, syscall.ENOSPC
 	case "die":
 		return sandbox.Outcome{}, sandbox.ErrChildDied
+	case "terminated":
+		return sandbox.Outcome{}, sandbox.ErrTerminated
 	case "slow":
 		return sandbox.Outcome{Log: &task.Log{Stdout: "stage 1"}}, fmt.Errorf("sandbox: %w", sandbox.ErrWallLimit)
 	case "bad":

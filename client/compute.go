@@ -201,6 +201,10 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 		h.stage = plan.StageReady
 		r.inTrouble(err)
 		return nil
+	case errors.Is(err, sandbox.ErrTerminated) && h.retries < maxRetries: // it goes on from its checkpoint, unless the client is stopped too
+		h.retries++
+		h.stage = plan.StageReady
+		return nil
 	case errors.Is(err, sandbox.ErrInput) && retry(h, err):
 		h.release()
 		h.stage = plan.StageAccepted
@@ -211,7 +215,7 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 
 func failureOf(err error) protocol.Failure {
 	switch {
-	case errors.Is(err, sandbox.ErrUnfit):
+	case errors.Is(err, sandbox.ErrUnfit), errors.Is(err, sandbox.ErrTerminated):
 		return protocol.FailureAbandoned
 	case errors.Is(err, sandbox.ErrWallLimit):
 		return protocol.FailureWall

@@ -161,7 +161,7 @@ func (r *run) fetched(ctx context.Context, h *held, b *bundle, err error) error 
 	return nil
 }
 
-const maxRetries = 5 // how often a transfer that failed is tried again
+const maxRetries = 5 // how often a failed transfer or a terminated task is tried again
 
 // retry puts an attempt off after a transfer that may work later. What is missing or wrong stays so. A coordinator that
 // refuses an upload may not have heard of the attempt yet.

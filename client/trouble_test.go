@@ -79,6 +79,17 @@ func TestSlowProgramsAreNoTrouble(t *testing.T) {
 	})
 }
 
+func TestATerminatedTaskRunsAgainAndIsThenGivenBack(t *testing.T) {
+	story(t, func(w *world) {
+		id := w.c.task(w.program, nil, "terminated", "1s")
+		w.start()
+		w.untilReported(id)
+		if r, runs := w.c.reported(id), len(w.ran()); r.Failure != protocol.FailureAbandoned || runs != 6 {
+			t.Errorf("after %d runs, the report is %v %q", runs, r.Failure, r.Note)
+		}
+	})
+}
+
 // The disk fails under a task and under a download: nothing is reported, the
 // machine backs off, and goes on when the disk does.
 func TestDiskFails(t *testing.T) {

@@ -28,7 +28,11 @@ func (x Extensions) ChildMain(stdin io.Reader, stdout io.Writer) int {
 	signal.Ignore(syscall.SIGPIPE) // a pipe that nobody reads is an error, not a silent end
 	switch stage := os.Getenv(child.StageVariable); {
 	case stage == child.StageSupervisor:
-		return x.serve(stdin, stdout, (*session).serveNative)
+		code := x.serve(stdin, stdout, (*session).serveNative)
+		if code == 0 {
+			time.Sleep(time.Minute) // it listens for SIGTERM until the parent kills it; see stopGuard
+		}
+		return code
 	case stage == child.StageLauncher && x.Native != nil:
 		return x.Native.Launch()
 	}
@@ -287,6 +291,12 @@ func (p *process) death() error {
 		return fmt.Errorf("%w: %w", ErrChildDied, ErrNoMemory)
 	}
 	return fmt.Errorf("%w: %s", ErrChildDied, p.state())
+}
+
+// terminated reports whether a child that is gone was ended by SIGTERM.
+func (p *process) terminated() bool {
+	status, _ := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
+	return status.ExitStatus() == child.ExitTerminated || status.Signaled() && status.Signal() == syscall.SIGTERM
 }
 
 // cpu is the processor time that a child that is gone took.

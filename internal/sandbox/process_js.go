@@ -64,6 +64,7 @@ func (p *process) halt(stop bool) { p.child.Call("hold", stop) }
 // usage and resident know nothing: a browser does not tell what a worker takes.
 func (*process) usage() (child.Stat, bool) { return child.Stat{}, false }
 func (*process) resident() uint64          { return 0 }
+func (*process) terminated() bool          { return false }
 
 func (p *process) cpu() time.Duration {
 	return time.Duration(p.child.Call("busy").Int()) * time.Millisecond

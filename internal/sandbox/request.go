@@ -414,6 +414,10 @@ var (
 	// ErrChildDied: the child ended without an answer: it crashed, or the system killed it.
 	ErrChildDied = child.ErrDied
 
+	// ErrTerminated is the ErrChildDied of a task that got SIGTERM from outside its sandbox, as when a batch job ends.
+	// Its output may be cut short, but nothing is wrong with the task or the machine.
+	ErrTerminated = fmt.Errorf("%w: it was stopped with SIGTERM", ErrChildDied)
+
 	// ErrOutgrown: the child took more memory or threads than any program needs, and was killed.
 	ErrOutgrown = child.ErrOutgrown
 

@@ -33,7 +33,8 @@ type run struct {
 	card   *cardDesk    // serves the child's GPU requests; nil without a GPU
 	units  *unitDesk    // serves its requests for machine code; nil without a cache
 
-	log task.Log // as the child sent it
+	guard stopGuard
+	log   task.Log // as the child sent it
 }
 
 // runModule runs a WebAssembly module. It starts over at most once for each of three reasons.
@@ -124,7 +125,7 @@ func (r run) runCached(ctx context.Context) (Outcome, error) {
 
 // SuspectsCode reports whether cached machine code may have caused an error. The cache drops such code.
 func SuspectsCode(err error) bool {
-	return errors.Is(err, ErrChildDied) || errors.Is(err, ErrEngine) || errors.Is(err, ErrBadReply)
+	return errors.Is(err, ErrChildDied) && !errors.Is(err, ErrTerminated) || errors.Is(err, ErrEngine) || errors.Is(err, ErrBadReply)
 }
 
 // runUncached gives a child the publisher's module.
@@ -179,7 +180,10 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 	feeding, endFeed := context.WithCancel(ctx)
 	fed, feed := make(chan error, 1), newFeed(r.Inputs)
 	go func() { fed <- feed.run(feeding, p, wall) }()
-	o, err := r.receiveOutcome(p.replies, feed)
+	o, err := r.guard.run(ctx, func() (Outcome, error) {
+		defer wall.end() // the guard's wait does not count
+		return r.receiveOutcome(p.replies, feed)
+	})
 	p.end()
 	feed.end()
 	endFeed()
@@ -191,6 +195,8 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 		}
 	}
 	switch {
+	case ctx.Err() == nil && p.terminated():
+		return Outcome{}, ErrTerminated
 	case err == nil:
 		o.CPU, o.Resident = p.cpu(), p.resident()
 		return o, nil

@@ -76,13 +76,11 @@ func (r Runner) Run(ctx context.Context, q Request, onProgress func(Progress)) (
 	}
 	q.Inputs = slices.Clone(q.Inputs) // one of them may hang in a read for longer than this call lasts
 	current := run{Runner: r, order: order{Request: q}, onProgress: onProgress}
-	guard := stopGuard{native: q.native(), batch: r.Batch, warned: slurmWarning()}
-	return guard.run(ctx, func() (Outcome, error) {
-		if q.native() {
-			return current.runNative(ctx)
-		}
-		return current.runIsolated(ctx, run.runModule)
-	})
+	current.guard = stopGuard{native: q.native(), batch: r.Batch, warned: slurmWarning()}
+	if q.native() {
+		return current.runNative(ctx)
+	}
+	return current.runIsolated(ctx, run.runModule)
 }
 
 func (r Runner) eager() bool { return r.Eager || r.Batch || os.Getenv(Urgent) != "" }

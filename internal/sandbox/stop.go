@@ -10,7 +10,8 @@ import (
 
 // stopGuard keeps a stop signal from being mistaken for a program's own ending. Slurm and systemd signal every process
 // of a job. A child that dies of it seems to have failed. A native program even seems to have a result: it has crashed,
-// or its handler has exited early. Such endings count only if this process is not stopped too.
+// or its handler has exited early. Such endings count only if neither this process nor the program's supervisor is
+// stopped too. The supervisor stays alive during the wait, and process.terminated tells what became of it.
 //
 // systemd signals this process first, so a short wait is enough. Slurm may signal it last, but sends SIGCONT to all
 // processes before it sends SIGTERM to any.

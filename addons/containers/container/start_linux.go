@@ -84,6 +84,9 @@ func (c *Container) start() (*program, error) {
 		catchSignals() // an image's programs can signal the supervisor
 		p.placement = newPlacement(proc)
 	}
+	if err := exitOnTermination(); err != nil {
+		return nil, err
+	}
 	if c.image.IsVersion2() {
 		socket, err := c.expectListener()
 		if err != nil {

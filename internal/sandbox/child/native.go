@@ -15,6 +15,9 @@ const (
 	StageLauncher   = "program"
 )
 
+// ExitTerminated is the exit code of a supervisor that got SIGTERM from outside its namespace.
+const ExitTerminated = 128 + 15
+
 // InputVariable, followed by a number from 0 on, tells a supervisor the path of an input that stays on the disk.
 const InputVariable = "SHEAF_INPUT"
 

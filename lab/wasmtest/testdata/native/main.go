@@ -71,6 +71,18 @@ func main() {
 		_, _, _ = syscall.RawSyscall6(syscall.SYS_RT_SIGACTION, uintptr(n), uintptr(unsafe.Pointer(&usual)), 0, 8, 0, 0)
 		check(syscall.Kill(os.Getpid(), syscall.Signal(n)))
 		time.Sleep(time.Second)
+	case "flush": // ends well on SIGTERM, which it sends itself if n is 1
+		terminated := make(chan os.Signal, 1)
+		signal.Notify(terminated, syscall.SIGTERM)
+		if dir, _ := os.Getwd(); dir == "/" { // an executable starts outside its workspace
+			check(os.Chdir("/out"))
+		}
+		check(os.WriteFile("progress", []byte("0.5\n"), 0o644))
+		if n == 1 {
+			check(syscall.Kill(os.Getpid(), syscall.SIGTERM))
+		}
+		<-terminated
+		fmt.Println("flushed")
 	case "lock":
 		f, err := os.Create("/tmp/locked")
 		check(err)
