@@ -158,7 +158,7 @@ func (f *ChainFolder) inspect(d *folder) error {
 	})
 	m := &f.Manifest
 	m.Statement, m.Inputs = nextStatement(old.Statement, m.Statement), cmp.Or(old.Inputs, m.Inputs)
-	if err != nil || old.Cluster == m.Cluster && (old.Chain == m.Chain || m.Cluster == task.ClusterID{} && old.Name == m.Name) {
+	if err != nil || old.Cluster == m.Cluster && (old.Chain == m.Chain || m.Cluster.IsZero() && old.Name == m.Name) {
 		return err
 	}
 	return fmt.Errorf("%w: %s contains a different chain, %s (%q); choose a new directory", ErrFolder, d.path, old.Chain, clip(old.Name))

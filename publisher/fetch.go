@@ -1,7 +1,6 @@
 package publisher
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -264,10 +263,6 @@ func (f *fetcher) allOutputs(ctx context.Context, tallies []*tally) (err error) 
 func (f *fetcher) claim() error {
 	if err := f.dir.writeManifest(manifestName, f.manifest.encode); err != nil {
 		return err
-	}
-	old, err := readRegular(f.dir.root, specName, protocol.MaxSpec)
-	if err == nil && bytes.Equal(old, f.specRaw) {
-		return nil
 	}
 	return f.dir.write(specName, true, f.specRaw)
 }

@@ -197,7 +197,7 @@ func (f *ChainFolder) Table(r table.Reader) (t table.Table, rounds bool, err err
 // shownStep returns the step whose table stands for the chain. That is the last step, unless a local run has stopped at
 // failed tasks: the steps after those were only kept from an earlier run.
 func (f *ChainFolder) shownStep(last int) int {
-	if !Stopped.Is(f.Manifest.State) || f.Manifest.Cluster != (task.ClusterID{}) {
+	if !Stopped.Is(f.Manifest.State) || !f.Manifest.Cluster.IsZero() {
 		return last
 	}
 	for i := last; i >= 0; i-- {

@@ -152,7 +152,13 @@ func (f *Files) Blobs(ctx context.Context) table.Blobs {
 		if m, ok := blob.(inMemory); ok || err != nil {
 			return m.all, err
 		}
-		return io.ReadAll(io.NewSectionReader(blob, 0, wasm.MaxLargeBytes))
+		b, err := io.ReadAll(io.NewSectionReader(blob, 0, wasm.MaxLargeBytes))
+		if err == nil {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.blobs[d] = inMemory{bytes.NewReader(b), b} // a page may be read again after Close
+		}
+		return b, err
 	}
 }
 

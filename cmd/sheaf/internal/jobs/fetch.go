@@ -69,7 +69,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	options.Progress = func(p publisher.Progress) {
 		if p.InputBytes > 0 {
 			status("Fetching programs and inputs: %s", quantity.BytesText(p.InputBytes))
-		} else if j.Chain == nil {
+		} else if j.Chain == nil && p.AllFiles > 0 {
 			status("%s %d of %d outputs, %s", terminal.Bar(p.Files, p.AllFiles, 24), p.Files, p.AllFiles, quantity.BytesText(p.Bytes))
 		}
 	}
