@@ -52,8 +52,6 @@ type Fetched struct {
 	Empty    uint64 `json:"without_output"` // of Failed and Errors: left no output
 
 	Unreduced uint64 `json:"reduction_errors"` // tasks of the reduction that ended with an error, or failed
-
-	MissingInputs []string `json:"missing_inputs,omitempty"` // the names that programs and inputs would have, if the cluster still had them
 }
 
 // Fetch writes a job's released results and outputs into a folder, in the layout of the package comment, and checks
@@ -83,7 +81,6 @@ func Fetch(ctx context.Context, source Source, job task.JobID, dir string, optio
 	return &Fetched{
 		Manifest: f.manifest, Files: f.meter.now.Files, Bytes: f.meter.now.Bytes, Reused: f.meter.now.Reused, Reduced: f.reduced,
 		Released: t.released, Failed: t.failed, Errors: t.errors, Empty: t.empty, Unreduced: f.unreduced,
-		MissingInputs: f.inputs.missing,
 	}, nil
 }
 

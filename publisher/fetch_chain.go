@@ -76,7 +76,6 @@ func FetchChain(ctx context.Context, source Source, view *protocol.JobView, chai
 	if err := inputs.run(ctx, folder.writing, folder.listInputs, folder.Manifest.Inputs); err != nil {
 		return nil, err
 	}
-	all.MissingInputs = inputs.missing
 	return all, folder.Finish(ctx, cleanText(view.State), root)
 }
 

@@ -17,10 +17,9 @@ import (
 
 // inputFetcher downloads what recomputing a job or a chain needs. The zero value leaves all of that out.
 type inputFetcher struct {
-	source  ReviewSource
-	meter   *meter
-	dir     *folder
-	missing []string // see Fetched.MissingInputs
+	source ReviewSource
+	meter  *meter
+	dir    *folder
 }
 
 // newInputFetcher also returns the entry with which a manifest claims the inputs' names, or nil.
@@ -50,7 +49,7 @@ func (f *inputFetcher) run(ctx context.Context, dir *folder, list func(*inputLis
 		return err
 	}
 	held, missing := l.held()
-	m.Files, f.missing = len(held), missing
+	m.Files, m.Missing = len(held), missing
 	return cmp.Or(dir.root.RemoveAll(inputPartsName), dir.write(JobFileName, false, []byte(repeatFile)))
 }
 

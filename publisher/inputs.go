@@ -21,6 +21,9 @@ const (
 // ManifestInputs says that a directory was fetched with a job file, programs and inputs.
 type ManifestInputs struct {
 	Files int `json:"files"` // that it holds; the cluster no longer had the others
+
+	// Missing has the names that those others would have. It is not stored, so only a fetch sets it.
+	Missing []string `json:"-"`
 }
 
 // owns reports whether a name at the top of the directory belongs to the inputs. m may be nil.

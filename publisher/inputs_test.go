@@ -154,12 +154,12 @@ func TestAFetchSucceedsWithoutInputsThatAreGone(t *testing.T) {
 	j, s := jobWithInputs(t)
 	dir, want := t.TempDir(), []string{"inputs/weights.bin"}
 	delete(s.files, j.spec.Inputs[1].Blob)
-	if f, r := s.fetch(t, j, dir, publisher.FetchOptions{}), mustVerify(t, dir, publisher.VerifyOptions{}); !slices.Equal(f.MissingInputs, want) || !slices.Equal(r.MissingInputs, want) {
-		t.Errorf("the fetch misses %q, and verifying misses %q; want %q", f.MissingInputs, r.MissingInputs, want)
+	if f, r := s.fetch(t, j, dir, publisher.FetchOptions{}), mustVerify(t, dir, publisher.VerifyOptions{}); !slices.Equal(f.Manifest.Inputs.Missing, want) || !slices.Equal(r.MissingInputs, want) {
+		t.Errorf("the fetch misses %q, and verifying misses %q; want %q", f.Manifest.Inputs.Missing, r.MissingInputs, want)
 	}
 	clear(s.files)
-	if f := s.fetch(t, j, dir, publisher.FetchOptions{}); !slices.Equal(f.MissingInputs, want) {
-		t.Errorf("a later fetch misses %q, although the directory had the others", f.MissingInputs)
+	if f := s.fetch(t, j, dir, publisher.FetchOptions{}); !slices.Equal(f.Manifest.Inputs.Missing, want) {
+		t.Errorf("a later fetch misses %q, although the directory had the others", f.Manifest.Inputs.Missing)
 	}
 }
 

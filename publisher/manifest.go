@@ -137,10 +137,7 @@ func decodeManifest(b []byte) (m *Manifest, damaged, err error) {
 		return nil, nil, err
 	}
 	want, err := m.encode()
-	if err != nil {
-		return nil, nil, fmt.Errorf("%w: %w", ErrManifest, err)
-	}
-	if !bytes.Equal(b, want) {
+	if err != nil || !bytes.Equal(b, want) {
 		damaged = errors.New("checksum mismatch")
 	}
 	return m, damaged, cmp.Or(m.check(), checkStatement(m.Statement))

@@ -44,7 +44,7 @@ type Report struct {
 	Committed   task.Millis        `json:"committed,omitempty"`  // when the log recorded that; 0 if no proof was checked
 	Native      bool               `json:"native,omitempty"`     // recomputing would run a native program or a container image
 
-	MissingInputs []string `json:"missing_inputs,omitempty"` // see Fetched.MissingInputs
+	MissingInputs []string `json:"missing_inputs,omitempty"` // see ManifestInputs.Missing
 
 	TrustedSites bool                   `json:"trusted_sites,omitempty"`    // the job let a trusted site's machines confirm each other
 	Sites        []protocol.SiteResults `json:"confirmed_within,omitempty"` // the results that were confirmed in that way

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -115,7 +116,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 		a.Say("%s turned out to be wrong after becoming final. The outputs here are the corrected ones. The result root covers the wrong ones, which are kept in originals/ and listed in errata.ndjson.", terminal.Plural(f.Errata, "result"))
 	}
 	details(a, j, f)
-	showMissingInputs(a, f.MissingInputs)
+	showMissingInputs(a, report.MissingInputs)
 	if !report.ResultRoot.IsZero() {
 		a.Say("Result root:  %s", report.ResultRoot)
 	}
@@ -158,7 +159,8 @@ type fetchReport struct {
 	Fingerprint task.Digest `json:"fingerprint,omitzero"`
 	Verify      string      `json:"verify_command,omitempty"`
 
-	Gathered []publisher.Gathered `json:"gathered,omitempty"`
+	MissingInputs []string             `json:"missing_inputs,omitempty"`
+	Gathered      []publisher.Gathered `json:"gathered,omitempty"`
 }
 
 // pin adds the command with which a reviewer checks a complete directory.
@@ -179,6 +181,7 @@ func (c *fetchCommand) report(j protocol.JobView, f *publisher.FetchedChain) fet
 	r := fetchReport{Job: j.Job, Out: c.Out, Fetched: f.Fetched, Errata: f.Errata}
 	if j.Chain != nil {
 		m := &f.Folder.Manifest
+		r.MissingInputs = cmp.Or(m.Inputs, &publisher.ManifestInputs{}).Missing
 		r.State, r.ResultRoot, r.Jobs, r.Marked = m.State, m.ResultRoot, &f.Jobs, &j.Chain.Marked
 		if publisher.Done.Is(m.State) {
 			r.Complete, r.Result = true, f.Folder.ResultDir()
@@ -187,6 +190,7 @@ func (c *fetchCommand) report(j protocol.JobView, f *publisher.FetchedChain) fet
 		return r
 	}
 	m := f.Manifest
+	r.MissingInputs = cmp.Or(m.Inputs, &publisher.ManifestInputs{}).Missing
 	r.State, r.ResultRoot, r.ReduceRoot, r.Complete = m.State, m.ResultRoot, m.ReduceRoot, m.Complete()
 	if r.Complete {
 		r.pin(m.Fingerprint())
