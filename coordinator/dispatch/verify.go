@@ -139,7 +139,7 @@ func (d *Dispatcher) verifyResult(ctx context.Context, c *contact, r *protocol.R
 		return collect(c, r, at, list), nil
 	}
 	c.outputs = append(c.outputs, at.list) // also if it is known, so that the answer takes as long as another's (T3)
-	if !r.Uploaded { // a gateway has recorded such a result's files as they arrived
+	if !r.Uploaded {                       // a gateway has recorded such a result's files as they arrived
 		c.uploads = append(c.uploads, upload{report: len(c.reports), files: d.withReceipts(r.Attempt, at.task.stage, list)})
 	}
 	return nil, nil
