@@ -112,6 +112,8 @@ type RoundView struct {
 	Printed string     `json:"printed,omitempty"` // the last line that its result printed, if that is one task's; at most MaxPrinted bytes
 	Marked  bool       `json:"marked,omitempty"`  // it went on from a result that was corrected later, directly or not
 	Failed  bool       `json:"failed,omitempty"`  // some of its tasks failed
+
+	Sample *Statement `json:"sample,omitempty"` // as in JobView
 }
 
 // MaxPrinted bounds RoundView.Printed.

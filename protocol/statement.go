@@ -72,27 +72,33 @@ func (s *Statement) Grade() {
 	}
 }
 
-// String returns the statement as a clause that can follow "the results are". The caller must make it printable if it
-// came from somebody else.
+// String returns the statement as a clause that can follow "the job is" or "the results are". The caller must make it
+// printable if it came from somebody else.
 func (s Statement) String() string {
 	switch s.State {
 	case SampleLocal:
-		return "computed on their author's own machine, without volunteers"
-	case SamplePending:
-		return "not checked yet" + after(": ", s.Why)
-	case SampleRefuted:
-		return "WRONG: " + cmp.Or(s.Why, "a referee found wrong results that were not replaced, or only convicted volunteers were left")
+		return "computed on the author's own machine, without volunteers"
 	case SampleCertified, SampleSpotChecked:
 		return s.finding()
+	case SamplePending:
+		return "not checked yet: " + s.Reason()
+	case SampleRefuted:
+		return "WRONG: " + s.Reason()
 	}
-	return "NOT checked: " + cmp.Or(s.Why, "no referee's sample confirms them, so they rest on the volunteers' word")
+	return "NOT checked: " + s.Reason()
 }
 
-func after(separator, text string) string {
-	if text == "" {
-		return ""
+// Reason says why results are unchecked or refuted.
+func (s Statement) Reason() string {
+	switch {
+	case s.Why != "":
+		return s.Why
+	case s.State == SamplePending:
+		return "some results are not final"
+	case s.State == SampleRefuted:
+		return "a referee found wrong results that were not replaced, or only convicted volunteers were left"
 	}
-	return separator + text
+	return "no sample confirms the results, so they rest on the volunteers' word"
 }
 
 // finding describes a sample that has matched.
@@ -113,6 +119,9 @@ func (s Statement) finding() string {
 	}
 	if s.Unchecked > 0 {
 		text += fmt.Sprintf("; %s of the reduction's tasks were not recomputed", quantity.Grouped(s.Unchecked))
+	}
+	if s.Reported {
+		text += " (as the publisher or a referee reported to the cluster)"
 	}
 	return text
 }

@@ -2,7 +2,6 @@ package publisher
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -19,13 +18,13 @@ type Backend interface {
 	Submit(ctx context.Context, job *ChainFile) (task.JobID, error)
 	// Watch waits until the job has ended, and returns its final status. If progress is not nil, it is called about twice
 	// a second, and once with the final status. An unsuccessful job gives an error with CodeTasksFailed, CodeCancelled
-	// or CodeChainStopped; the results that it has can still be read. Wrong results give CodeCheckFailed.
+	// or CodeChainStopped; the results that it has can still be read. The errors of Verdict come before those.
 	Watch(ctx context.Context, job task.JobID, progress func(Status)) (Status, error)
 	// Table returns the results so far, with a row for each task. A chain with rounds has a row for each round instead;
-	// any other chain gives the table of its latest step.
+	// any other chain gives the table of its latest step. It returns the table together with the errors of Verdict.
 	Table(ctx context.Context, job task.JobID, reader table.Reader) (table.Table, error)
 	// Fetch writes the results and output files so far into dir, which must be new, empty, or from an earlier Fetch of
-	// the same job. Verify and VerifyChain check that directory.
+	// the same job. Verify and VerifyChain check that directory. It returns the errors of Verdict after writing it.
 	Fetch(ctx context.Context, job task.JobID, dir string) error
 	// Cancel stops the job. It does nothing if the job has already ended.
 	Cancel(ctx context.Context, job task.JobID) error
@@ -50,9 +49,10 @@ func (s State) Is(field string) bool { return field == string(s) }
 // Status describes how far a job has come.
 type Status struct {
 	State       State
-	Done, Total uint64           // tasks of a job, or jobs of a chain
-	Root        task.Digest      // identifies all results; zero until they are final
-	View        protocol.JobView // the details, of which a cluster knows more than this machine
+	Done, Total uint64             // tasks of a job, or jobs of a chain
+	Root        task.Digest        // identifies all results; zero until they are final
+	Statement   protocol.Statement // what is known about them; set when Watch returns
+	View        protocol.JobView   // the details, of which a cluster knows more than this machine
 }
 
 // StatusOf summarizes the view of a job.
@@ -79,7 +79,7 @@ func (s Status) Err() error {
 	}
 	switch {
 	case s.State == Cancelled && j.Sample.Is(protocol.SampleRefuted):
-		return fmt.Errorf("job %s is %w: a referee stopped it, because its wrong results could not be replaced or only convicted volunteers were left", j.Job, ErrWrongResults)
+		return Verdict(*j.Sample, false)
 	case j.Reason != "":
 		return CodeCancelled.Errorf("job %s was cancelled by an operator. Reason: %s", j.Job, terminal.Printable(j.Reason))
 	case s.State == Cancelled:

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/cpython"
 )
@@ -38,7 +39,20 @@ const (
 )
 
 // ErrWrongResults is wrapped if a sample has found wrong results that were not replaced. Its code is CodeCheckFailed.
-var ErrWrongResults = errors.New("NOT certified")
+var ErrWrongResults = errors.New("WRONG")
+
+// Verdict returns an error that wraps ErrWrongResults for results that are known to be wrong. If a check is owed, as it
+// is for the user's own results unless the sample is turned off, it returns one with CodeUnchecked for unchecked results.
+func Verdict(s protocol.Statement, owed bool) error {
+	reason := terminal.Printable(s.Reason())
+	switch {
+	case s.Is(protocol.SampleRefuted):
+		return fmt.Errorf("the results are %w: %s", ErrWrongResults, reason)
+	case owed && (s.Is(protocol.SampleUncertified) || s.Is(protocol.SamplePending)):
+		return CodeUnchecked.Errorf("the results are NOT checked: %s. To accept them without a check, add --sample off", reason)
+	}
+	return nil
+}
 
 // Error is an error with an explicit code.
 type Error struct {

@@ -24,6 +24,7 @@ func ReadTable(dir string, r table.Reader) (t table.Table, m *Manifest, err erro
 		return t, m, err
 	}
 	spec := t.Rows[0].Spec
+	t.Statement = m.Known()
 	for _, retry := range retryDirs(dir, spec) {
 		rows, err := readRetry(retry, m, spec, r)
 		if err != nil {
@@ -188,10 +189,13 @@ func (f *ChainFolder) Table(r table.Reader) (t table.Table, rounds bool, err err
 	for i, s := range slices.Backward(f.Manifest.Steps) {
 		if err == nil && len(all) == 0 && len(s.Rounds) > 0 {
 			t, _, err = ReadTable(f.JobDir(f.shownStep(i), 1), r)
+			t.Statement = f.Known()
 			return t, false, err
 		}
 	}
-	return r.Rounds(all), true, err
+	t = r.Rounds(all)
+	t.Statement = f.Known()
+	return t, true, err
 }
 
 // shownStep returns the step whose table stands for the chain. That is the last step, unless a local run has stopped at

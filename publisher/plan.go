@@ -394,28 +394,19 @@ func (pl *planner) planLines(ctx context.Context, p *Plan, text *list, count cou
 	return nil
 }
 
-// defaultBound is the bound of a job whose file does not say how results are checked, where it lets more than
-// worthABound results be wrong. Below that it saves little, and results are final later.
-const (
-	defaultBound = task.BoundScale / 1000
-	worthABound  = 10
-)
+// DefaultBound is the bound of a very large job whose file does not say how results are checked.
+const DefaultBound = task.BoundScale / 1000
 
-// cheapest is the check of a job whose file names none: a bound where that costs clearly less than the usual number of
-// hosts. Native programs keep the number, as their results are compared within one class of machines; so do jobs with
-// reuse, as only confirmed results are taken over.
+// cheapest returns the check of a job whose file names none. Spot checks replace the replicas only if the default sample
+// is large enough to show their bound. Native programs keep their replicas, since their results are compared within one
+// class of machines. So do jobs with reuse, which take over only confirmed results.
 func cheapest(s *task.JobSpec) task.Check {
-	if s.Reuse || task.PlatformOf(s.Meter).Native() || s.Count(0) <= worthABound*task.BoundScale/defaultBound {
+	tasks := s.Count(0)
+	shown := validation.Round(0).SampleFor(tasks, DefaultBound) <= validation.FloorSample(tasks)
+	if s.Reuse || task.PlatformOf(s.Meter).Native() || tasks*DefaultBound < task.BoundScale || !shown {
 		return s.Check
 	}
-	return task.Check{Replicate: 1, MaxAttempts: s.Check.MaxAttempts, Bound: defaultBound}
-}
-
-// HasDefaultBound reports whether a job has the bound that it would get if its file named no check.
-func HasDefaultBound(s *task.JobSpec) bool {
-	unchecked := *s
-	unchecked.Check.Bound = 0
-	return s.Check.Bound != 0 && cheapest(&unchecked).Bound == s.Check.Bound
+	return task.Check{Replicate: 1, MaxAttempts: s.Check.MaxAttempts, Bound: DefaultBound}
 }
 
 // Executions is the forecast of how often honest volunteers compute each task of a level, all checks included. With a

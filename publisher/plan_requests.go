@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -19,6 +20,15 @@ import (
 // llamaApp names that runtime in a project.
 const llamaApp = "llama"
 
+// requestsPath is where a task finds its requests, so that the results do not depend on the file's name.
+const requestsPath = "requests.jsonl"
+
+// AnswersRequests reports whether a job's tasks answer a file of requests with a model.
+func AnswersRequests(s *task.JobSpec) bool {
+	isModel := func(in task.Input) bool { return strings.HasSuffix(in.Path, ".gguf") }
+	return s.Split.Kind == task.SplitLines && s.Split.Lines.Path == requestsPath && len(s.Args) == 0 && slices.ContainsFunc(s.Inputs, isModel)
+}
+
 // requests returns the split of such a job.
 func (r *yamlReader) requests(k map[string]*yaml.Node, f *JobFile) SplitFile {
 	split := r.whole(k["program"], f)
@@ -27,7 +37,7 @@ func (r *yamlReader) requests(k map[string]*yaml.Node, f *JobFile) SplitFile {
 	} else if k["split"] != nil && k["split"].Value != f.Program {
 		r.Fail(k["split"], "split: the tasks come from the requests in %s, and from nothing else", clip(f.Program))
 	}
-	split.Lines.Path = "requests.jsonl" // so that the results do not depend on the file's name
+	split.Lines.Path = requestsPath
 	return split
 }
 

@@ -3,6 +3,7 @@ package task
 import (
 	"bytes"
 	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -16,6 +17,9 @@ const (
 
 	CallsInput = "sheaf-calls.tsv" // the input with a packed task's rows
 	CallsDir   = "sheaf-calls/"    // has a directory for each call that wrote files, named after its row
+
+	// ScatteredCalls is the argument by which a program says that it can also make calls that are not consecutive.
+	ScatteredCalls = "--scattered=1"
 )
 
 // Packed reports whether tasks make several calls each.
@@ -117,12 +121,18 @@ func skipLines(text []byte, n uint64) (rest []byte, ok bool) {
 func (s *JobSpec) addCalls(t *Task, point uint64, page []byte) error {
 	from, to, err := s.Split.Table.span(point, page)
 	t.Inputs = append(t.Inputs, InputRange{Path: CallsInput, Blob: Sum(page), Offset: int64(from), Length: int64(to - from), Digest: Sum(page[from:to])})
-	t.Args = append(t.Args, s.callsArg(point*s.PerTask()))
+	t.Args = append(t.Args, s.CallsArg(point*s.PerTask()))
 	return err
 }
 
-func (s *JobSpec) callsArg(first uint64) string {
-	return fmt.Sprintf("--calls=%d,%s", first, strings.Join(s.Parameters(), ","))
+// CallsArg returns the last argument of a packed task. It takes the number of the first row or, if the job has
+// ScatteredCalls, the numbers of all rows.
+func (s *JobSpec) CallsArg(rows ...uint64) string {
+	var numbers []string
+	for _, row := range rows {
+		numbers = append(numbers, strconv.FormatUint(row, 10))
+	}
+	return fmt.Sprintf("--calls=%s,%s", strings.Join(numbers, "+"), strings.Join(s.Parameters(), ","))
 }
 
 // validatePages checks the sizes of tasks and pages, for rows of up to width bytes.
@@ -144,7 +154,7 @@ func (s *JobSpec) validatePacking() error {
 		return refuse("chunksize: cannot be combined with reduce, check.proof, compare or collect: concat, which need one result per task")
 	case s.Setup != nil && (len(s.Setup.Dirs) > 0 || strings.Contains(strings.Join(s.Setup.Env, ""), "{")):
 		return refuse("chunksize: cannot be combined with mkdir, or with placeholders in env")
-	case len(s.Args) >= MaxArgs || len(strings.Join(s.Args, ""))+len(s.callsArg(MaxRows)) > MaxArgBytes:
+	case len(s.Args) >= MaxArgs || len(strings.Join(s.Args, ""))+len(s.CallsArg(MaxRows)) > MaxArgBytes:
 		return refuse("chunksize: the arguments leave no room for the list of columns")
 	}
 	return nil

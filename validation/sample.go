@@ -2,6 +2,7 @@ package validation
 
 import (
 	"iter"
+	"math"
 	"math/bits"
 	"sort"
 
@@ -64,21 +65,53 @@ func (r Round) Grown(tasks, first uint64) uint64 {
 	return min(tasks, min(tasks, first)*(uint64(r)+2)/2)
 }
 
-// The default sample has this share of a job's tasks, but no fewer than LeastSample.
+// The default sample has this share of a job's units, from LeastSample to mostSample. A unit is the smallest part of a
+// job that can be recomputed alone: a task, a call of a packed task, or a request to a model.
 const (
 	SamplePercent = 3
 	LeastSample   = 20
+	mostSample    = 3300
 )
 
+// FloorSample returns the part of the default sample that is finished however long it takes.
+func FloorSample(units uint64) uint64 { return min(mostSample, (units*SamplePercent+99)/100) }
+
 // DefaultSample returns the size of the first sample if the publisher has asked for nothing else.
-func DefaultSample(tasks uint64) uint64 {
-	return min(tasks, max(LeastSample, min(3300, tasks*SamplePercent/100)))
+func DefaultSample(units uint64) uint64 { return min(units, max(LeastSample, FloorSample(units))) }
+
+// SampleTime returns for how long the default sample of a job of some age goes on beyond its floor: 24 seconds, or 4 %
+// of the job's time. A unit that has begun is always finished. Otherwise liars could hide in the long ones.
+func SampleTime(age task.Millis) task.Millis { return max(24_000, age/25) }
+
+// Targeted returns how many units may be recomputed because of what is known about them, beside a draw of some size.
+// They can expose a lie, but do not count towards the bound.
+func Targeted(drawn uint64) uint64 { return max(10, drawn/2) }
+
+// StreamRates return the chance that a stream's nth task is drawn, if time is short and if it is not. The rates never
+// rise, so the latest one holds for all tasks so far.
+func StreamRates(n uint64) (floor, wanted float64) {
+	rate := func(least float64) float64 { return min(1, max(SamplePercent/100., least/float64(n))) }
+	return rate(1), rate(LeastSample)
+}
+
+// WrongAmong returns how many units of several jobs may be wrong, at 95 % confidence for all of them together, if each
+// unit had at least the given chance of being drawn, and the samples that stand have matched.
+//
+// Liars who are caught in one job can try again in the next, and keep what they got away with before. Each failed
+// sample therefore begins a new round with its own share of the risk, and the rounds' bounds are added up.
+func WrongAmong(rate float64, failed Round) uint64 {
+	var wrong float64
+	for r := range int(failed) + 1 {
+		risk := float64(Round(r).risk()) / float64(certain)
+		wrong += max(0, math.Ceil(math.Log(risk)/math.Log1p(-rate))-1)
+	}
+	if !(wrong < float64(certain)) { // the rate or the remaining risk is 0
+		return certain
+	}
+	return uint64(wrong)
 }
 
 // Draw yields each number below tasks once, in random order. below(n) must return a uniform random number below n.
-//
-// A referee that runs out of time may count only the tasks before the first unfinished one in this order. If it counted
-// all finished tasks, liars could hide in the long ones.
 func Draw(tasks uint64, below func(n uint64) uint64) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		moved := map[uint64]uint64{} // a Fisher-Yates shuffle that stores only the swaps

@@ -89,7 +89,7 @@ func (c *ExtendCommand) given(a *app, plan *publisher.Plan) (task.Split, table.B
 	for _, note := range t.Notes {
 		a.Warn("%s: %s", name, note)
 	}
-	cells := publisher.CellReader{Dir: filepath.Dir(name), Results: c.Results(a)}
+	cells := publisher.CellReader{Dir: filepath.Dir(name), Results: c.Results(a, false)}
 	if t, plan.Blobs, err = cells.Read(a.Context, &t, &plan.Spec); err != nil {
 		return task.Split{}, nil, fmt.Errorf("%s: %w", name, err)
 	}

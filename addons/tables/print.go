@@ -165,7 +165,7 @@ func (p *Printer) Finish(t table.Table, name, state string) error {
 		return err
 	}
 	r := &p.Report
-	r.Forgotten, r.Warnings = t.Forgotten, t.Warnings()
+	r.Forgotten, r.Warnings, r.Statement = t.Forgotten, t.Warnings(), t.Statement
 	for _, warning := range r.Warnings {
 		p.a.Warn("%s", warning)
 	}
@@ -178,7 +178,7 @@ func (p *Printer) Finish(t table.Table, name, state string) error {
 }
 
 // Report is the last object that a command with a table prints with --json. Only sheaf job run sets the optional
-// fields, except for Rows, Forgotten, Notes and Warnings.
+// fields, except for Rows, Forgotten, Notes, Statement and Warnings.
 type Report struct {
 	Columns    []string           `json:"columns"`
 	Deleted    int                `json:"deleted,omitempty"` // outdated jobs of a chain
@@ -197,6 +197,7 @@ type Report struct {
 	Rows       []table.Row        `json:"rows,omitzero"`     // missing with --follow, which has printed them
 	Runtime    string             `json:"runtime,omitempty"` // of an ordinary job
 	State      string             `json:"state"`
+	Statement  protocol.Statement `json:"statement,omitzero"`
 	Stop       *protocol.StopView `json:"stop,omitempty"`
 	Tasks      int                `json:"tasks"`
 	Waiting    int                `json:"waiting"`

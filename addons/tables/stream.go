@@ -21,13 +21,14 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // StreamCommand is sheaf job stream, which runs the jobs of the Python package's Cluster.stream. It reads a batch from
-// each line of standard input, and prints an outcome when that batch's job has ended. It keeps no state of its own, and
-// ends with its input, so it does not outlive a stream that is killed.
+// each line of standard input, and prints an outcome when that batch's job has ended. It keeps only the stream's statement,
+// and ends with its input, so it does not outlive a stream that is killed.
 type StreamCommand struct {
 	File    string   `arg:"" help:"A job file without a split."`
 	Dir     string   `arg:"" help:"The directory that gets each job's results."`
@@ -50,6 +51,8 @@ type outcome struct {
 	Rows    []table.Row `json:"rows"`
 	Failure string      `json:"failure,omitempty"` // why the job has no results that may be used
 	Invalid bool        `json:"invalid,omitempty"` // the rows cannot form a job, so nothing was submitted
+
+	Statement protocol.Statement `json:"statement,omitzero"` // for all results so far
 }
 
 // invalidRows is an error in a batch's own values, which would recur if the batch were sent again.
@@ -67,17 +70,15 @@ type stream struct {
 	a       *app
 	plan    *publisher.Plan
 	cells   publisher.CellReader
-	session *cli.Session   // nil if the jobs run on this machine
-	runner  sandbox.Runner // if they do
-	turns   chan struct{}  // has a token for each submission that is under way, or for each local task
-	noting  sync.Mutex     // is held by the one job that says why it is waiting
+	session *cli.Session    // nil if the jobs run on this machine
+	checks  *referee.Stream // likewise
+	runner  sandbox.Runner  // if they do
+	turns   chan struct{}   // has a token for each submission that is under way, or for each local task
+	noting  sync.Mutex      // is held by the one job that says why it is waiting
 }
 
 func (c *StreamCommand) Run(a *app) error {
 	s := &stream{StreamCommand: c, a: a, turns: make(chan struct{}, maxSubmissions)}
-	if err := s.prepare(); err != nil {
-		return err
-	}
 	unlock, err := fsutil.Lock(filepath.Join(c.Dir, "lock"))
 	for began := time.Now(); errors.Is(err, fsutil.ErrLocked) && time.Since(began) < earlierEnds && pace.Sleep(a.Context, time.Second/10); {
 		unlock, err = fsutil.Lock(filepath.Join(c.Dir, "lock"))
@@ -86,6 +87,12 @@ func (c *StreamCommand) Run(a *app) error {
 		return err
 	}
 	defer unlock()
+	if err := s.prepare(); err != nil {
+		return err
+	}
+	if s.checks != nil {
+		defer s.checks.Close()
+	}
 
 	ctx, stop := context.WithCancelCause(a.Context)
 	defer stop(nil)
@@ -144,7 +151,7 @@ func (s *stream) prepare() error {
 	if err != nil {
 		return err
 	}
-	s.plan, s.cells = chain.Job(), publisher.CellReader{Dir: file.Dir, Results: s.Results(s.a)}
+	s.plan, s.cells = chain.Job(), publisher.CellReader{Dir: file.Dir, Results: s.Results(s.a, s.Cores > 0)}
 	if s.Cores > 0 {
 		s.turns = make(chan struct{}, max(1, s.Cores/s.plan.Spec.Setup.Cores()))
 		s.runner, err = local.NewRunner(s.a.Warn)
@@ -154,36 +161,55 @@ func (s *stream) prepare() error {
 		return err
 	}
 	s.session.Config.Sample = int(s.Sample)
-	s.session.WillStream(s.plan.Blobs)
+	if s.checks, err = s.session.WillStream(s.a.Context, s.Dir, s.plan.Blobs); err != nil {
+		return err
+	}
+	if _, err := s.statement(); err != nil {
+		return err
+	}
 	err = s.session.Provide(s.a.Context, s.plan, s.a.Say)
 	s.plan.Blobs = nil
 	return err
 }
 
 // run gets a batch's final results into its directory, unless they are there already.
-func (s *stream) run(ctx context.Context, b batch) (outcome, error) {
+func (s *stream) run(ctx context.Context, b batch) (o outcome, _ error) {
+	o.Number = b.Number
 	dir, reader := filepath.Join(s.Dir, fmt.Sprint(b.Number)), table.Reader{Stdout: true}
 	t, m, err := publisher.ReadTable(dir, reader)
+	stored := err == nil && m.Complete() && publisher.Verdict(t.Statement, s.Sample >= 0) == nil
 	switch {
 	case b.Check:
 		_, err = s.planOf(ctx, b)
-	case err == nil && m.Complete() && !m.Refuted && m.Errata == nil:
-		return outcome{Number: b.Number, Rows: t.Rows}, nil
+	case stored:
 	case s.Cores > 0:
 		err = s.runHere(ctx, b, dir)
 	default:
 		err = s.runOnCluster(ctx, b, dir)
 	}
-	if errors.As(err, new(invalidRows)) {
-		return outcome{Number: b.Number, Failure: err.Error(), Invalid: true}, nil
+	var spoiled error
+	if o.Statement, spoiled = s.statement(); spoiled != nil {
+		return o, spoiled
 	}
-	if code := publisher.CodeOf(err); code == publisher.CodeCancelled || code == publisher.CodeForgotten || errors.Is(err, publisher.ErrWrongResults) {
-		return outcome{Number: b.Number, Failure: err.Error()}, nil
+	o.Invalid = errors.As(err, new(invalidRows))
+	if code := publisher.CodeOf(err); o.Invalid || code == publisher.CodeCancelled || code == publisher.CodeForgotten || errors.Is(err, publisher.ErrWrongResults) {
+		o.Failure = err.Error()
+		return o, nil
 	}
-	if err == nil && !b.Check {
+	if err == nil && !b.Check && !stored {
 		t, _, err = publisher.ReadTable(dir, reader)
 	}
-	return outcome{Number: b.Number, Rows: t.Rows}, err
+	o.Rows = t.Rows
+	return o, err
+}
+
+// statement returns what is known about all results so far, and an error if wrong ones have been handed on.
+func (s *stream) statement() (protocol.Statement, error) {
+	if s.checks == nil {
+		return protocol.Statement{State: protocol.SampleLocal}, nil
+	}
+	all := s.checks.Statement()
+	return all, publisher.Verdict(all, false)
 }
 
 func (s *stream) planOf(ctx context.Context, b batch) (*publisher.Plan, error) {
@@ -223,12 +249,17 @@ func (s *stream) runOnCluster(ctx context.Context, b batch, dir string) error {
 		notes := cli.WaitNotes(s.a, s.session)
 		progress = func(status publisher.Status) { notes(status.View) }
 	}
-	if _, err := s.session.Watch(ctx, id, progress); err != nil && publisher.CodeOf(err) != publisher.CodeTasksFailed {
+	status, err := s.session.Await(ctx, id, progress)
+	if err != nil {
+		return err
+	}
+	if status.State != publisher.Done {
+		_, err = s.session.Watch(ctx, id, nil)
 		return err
 	}
 	j, err := s.session.KeptJob(ctx, id)
 	if err == nil {
-		_, err = s.session.Download(ctx, j, dir, publisher.FetchOptions{WithoutInputs: true}, func(uint64, uint64) {})
+		_, err = s.session.Download(ctx, j, dir, publisher.FetchOptions{WithoutInputs: true}, nil)
 	}
 	return err
 }

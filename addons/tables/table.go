@@ -1,6 +1,8 @@
 package tables
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -11,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
+	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -34,16 +37,11 @@ func (c *TableCommand) Run(a *app) error {
 	}
 	switch {
 	case fsutil.Exists(filepath.Join(c.Job, "manifest.json")):
-		err = c.ofFolder(p)
+		return c.ofFolder(p)
 	case publisher.IsChainFolder(c.Job):
-		err = c.ofChainFolder(p)
-	default:
-		return c.ofCluster(a, p)
+		return c.ofChainFolder(p)
 	}
-	if err == nil {
-		a.Print(&p.Report)
-	}
-	return err
+	return c.ofCluster(a, p)
 }
 
 // ofCluster takes the argument as a job's ID or name. A directory without results may have the same name as a job.
@@ -61,7 +59,6 @@ func (c *TableCommand) ofCluster(a *app, p *Printer) error {
 	} else if err != nil {
 		return err
 	}
-	s.SampleProgress = cli.SampleProgress(a)
 	return p.FromCluster(s, id)
 }
 
@@ -70,38 +67,76 @@ func (c *TableCommand) ofFolder(p *Printer) error {
 	if err != nil {
 		return err
 	}
-	if m.Refuted {
-		p.a.Warn(cli.RefutedText)
-	}
 	if first := m.Spec.Continues; !first.IsZero() {
 		p.a.Warn("This directory has only a part of a sweep. See all rows with: sheaf job table %s --server URL", first)
 	}
-	p.Rows(t)
-	if err := p.Finish(t, "The job in "+c.Job, m.State); err != nil || !publisher.Running.Is(m.State) {
-		return err
+	if publisher.Running.Is(m.State) {
+		defer p.Say("These are the results in the directory; the job may have progressed since.")
 	}
-	p.Say("These are the results in the directory; the job may have progressed since.")
-	return nil
+	return c.printFolder(p, t, m.Publisher, "The job in "+c.Job, m.State)
 }
 
 func (c *TableCommand) ofChainFolder(p *Printer) error {
-	folder, err := publisher.ReadChainFolder(c.Job)
+	f, err := publisher.ReadChainFolder(c.Job)
 	if err != nil {
 		return err
 	}
-	return p.FinishChain(folder, false)
-}
-
-// FinishChain is Finish for a chain's directory. If told is set, the rounds are already on the screen.
-func (p *Printer) FinishChain(f *publisher.ChainFolder, told bool) error {
 	t, rounds, err := f.Table(p.Reader)
 	if err != nil {
 		return err
 	}
-	if f.Known().State == protocol.SampleRefuted {
-		p.a.Warn(cli.RefutedText)
+	var author task.Key
+	if dirs := f.JobDirs(); len(dirs) > 0 {
+		first, err := publisher.ReadJobFolder(dirs[0])
+		if err != nil {
+			return err
+		}
+		author = first.Manifest.Publisher
 	}
-	p.rounds, p.told = rounds, rounds && told
+	p.rounds = rounds
+	return c.printFolder(p, t, author, "The chain "+f.Manifest.Name, f.Manifest.State)
+}
+
+// printFolder prints a directory's table with its statement. It first samples the user's own results, if nobody has.
+func (c *TableCommand) printFolder(p *Printer, t table.Table, author task.Key, name, state string) error {
+	owed, says := c.Owes(author), "According to the directory, the results are "+t.Statement.String()+"."
+	if owed && t.Statement.Is(protocol.SampleUncertified) {
+		report, err := referee.New(nil, referee.Config{Say: p.a.Warn}).CheckFolder(p.a.Context, c.Job)
+		if err != nil {
+			return err
+		}
+		t.Statement, says = report.Statement, report.String()
+	}
+	verdict := publisher.Verdict(t.Statement, owed)
+	if err := withhold(verdict, c.Sample < 0); err != nil {
+		return err
+	}
+	p.Rows(t)
+	if err := p.Finish(t, name, state); err != nil {
+		return err
+	}
+	p.a.Print(&p.Report)
+	if verdict == nil && !t.Statement.Is(protocol.SampleLocal) {
+		p.Say("%s", says)
+	}
+	return verdict
+}
+
+// withhold returns an error if a table is known to be wrong, unless the user wants it anyway.
+func withhold(verdict error, anyway bool) error {
+	if anyway || !errors.Is(verdict, publisher.ErrWrongResults) {
+		return nil
+	}
+	return fmt.Errorf("%w. To see them anyway, add --sample off", verdict)
+}
+
+// FinishChain is Finish for the directory of a chain that has just run, and whose rounds are already on the screen.
+func (p *Printer) FinishChain(f *publisher.ChainFolder) error {
+	t, rounds, err := f.Table(p.Reader)
+	if err != nil {
+		return err
+	}
+	p.rounds, p.told = rounds, rounds
 	if !p.told {
 		p.Rows(t)
 	}
@@ -119,7 +154,7 @@ func (p *Printer) FromCluster(s *cli.Session, id task.JobID) error {
 	}
 	read, err := s.ReadTable(p.a.Context, id, options)
 	erase()
-	if err != nil {
+	if err := cmp.Or(err, withhold(read.Verdict, s.Config.Sample < 0)); err != nil {
 		return err
 	}
 	j, t := read.Job, read.Table
@@ -137,6 +172,7 @@ func (p *Printer) FromCluster(s *cli.Session, id task.JobID) error {
 	if err == nil {
 		p.a.Print(&p.Report)
 	}
+	err = cmp.Or(err, read.Verdict)
 	if j.Chain != nil { // the remaining advice is about tasks
 		return err
 	}

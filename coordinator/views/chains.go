@@ -67,7 +67,8 @@ func chainView(v *state.State, n state.ChainNumber, reader task.Key, there *Cens
 		}
 		for r := range v.Chains.Rounds(step) {
 			j, jobSpec := v.Job(r.Job)
-			one.Rounds = append(one.Rounds, protocol.RoundView{Job: j.ID, State: jobStates[j.State], Reused: r.Reused, Printed: r.Printed, Marked: r.Marked, Failed: v.Work.FailedInPart(r.Job)})
+			sample := sampleView(v, j, jobSpec)
+			one.Rounds = append(one.Rounds, protocol.RoundView{Sample: sample, Job: j.ID, State: jobStates[j.State], Reused: r.Reused, Printed: r.Printed, Marked: r.Marked, Failed: v.Work.FailedInPart(r.Job)})
 			ofStep = append(ofStep, task.RoundRoots{First: v.Stage(j.Stages[0]).Root, Last: v.Stage(v.CurrentStage(r.Job)).Root})
 			if !r.Ended && j.State == state.JobDone && out.State == "running" {
 				one.Rounds[len(one.Rounds)-1].State = "running" // what it printed is not known yet
@@ -75,7 +76,7 @@ func chainView(v *state.State, n state.ChainNumber, reader task.Key, there *Cens
 			for _, stage := range j.Stages {
 				out.Errata += v.Trust.Errata(stage)
 			}
-			switch sample := sampleView(v, j, jobSpec); {
+			switch {
 			case sample.Is(protocol.SampleCertified) && !sample.Errata: // errata do not reach the later jobs
 				out.Chain.Certified++
 			case sample.Is(protocol.SampleRefuted):

@@ -2,8 +2,8 @@
 // has: job names, the causes of failures, and retention.
 //
 // A Client retries at other coordinators when a coordinator fails, and checks every output against its digest.
-// Watch, Table and Fetch also certify the account's own jobs, by recomputing a sample of their tasks on this machine. That
-// requires local.Init. They log what the sample shows, and return publisher.CodeCheckFailed if wrong results remain.
+// Watch, Table and Fetch also check the account's own results, by recomputing a sample of them on this machine. That
+// requires local.Init. They log what the sample shows, and return the errors of publisher.Verdict.
 package cluster
 
 import (
@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -26,12 +25,8 @@ type Config = account.Config
 
 // Client is a publisher's connection to a cluster.
 type Client struct {
-	// SampleProgress, if it is set before the client is used, is told how far a sample is. It gets 0 and 0 at the end.
-	SampleProgress func(done, all uint64)
-
 	account *account.Account
-	referee func() *referee.Referee // returns nil if the sample is turned off
-	checked atomic.Pointer[checked]
+	referee func() *referee.Referee
 }
 
 var _ publisher.Backend = (*Client)(nil)

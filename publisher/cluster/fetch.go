@@ -12,6 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -43,32 +44,29 @@ func (c *Client) WarnOfOtherJobs(ctx context.Context, j protocol.JobView, warn f
 }
 
 // Download is like Fetch, but takes options and reports what it wrote. The report has a Manifest for an ordinary job,
-// and a Folder for a chain. jobDone is called after each job of a chain.
-// If the sample finds wrong results, it still downloads them, and returns the report together with the error.
+// and a Folder for a chain. jobDone is called after each job of a chain. It downloads wrong or unchecked results too, and
+// then returns the report together with the error.
 func (c *Client) Download(ctx context.Context, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
-	whole := j
-	if j.PartOf != nil && c.Owns(j) { // its results rest on the earlier jobs of its chain
-		var err error
-		if whole, err = c.Job(ctx, j.PartOf.Chain); err != nil {
-			return nil, err
-		}
+	report, err := c.Check(ctx, table.Reader{}, j)
+	if err != nil {
+		return nil, err
 	}
-	report, refuted := c.certify(ctx, whole)
-	if report == nil && refuted != nil {
-		return nil, refuted
+	f, err := c.DownloadChecked(ctx, report, j, dir, options, jobDone)
+	if err != nil {
+		return nil, err
 	}
+	return f, report.Err()
+}
+
+// DownloadChecked is Download for results that a report covers. It leaves the report's error to the caller.
+func (c *Client) DownloadChecked(ctx context.Context, report referee.Report, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
 	from := c.Source()
 	if c.Owns(j) {
 		from = sampledSource{ownSource{source{c}}, report}
 	}
-	f, err := c.download(ctx, from, j, dir, options, jobDone)
-	if err != nil {
-		return nil, err
+	if report.State != "" {
+		options.Statement = &report.Statement
 	}
-	return f, cmp.Or(refuted, refuseErrata(j, report, c.logf))
-}
-
-func (c *Client) download(ctx context.Context, from publisher.Source, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
 	if j.Chain == nil {
 		f, err := publisher.Fetch(ctx, from, j.Job, dir, options)
 		if err != nil {

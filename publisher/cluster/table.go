@@ -31,6 +31,8 @@ type JobTable struct {
 	Job    protocol.JobView // the sweep's current job, or a chain that has rounds or has not started a job
 	Jobs   []*SweepJob      // oldest first, without those that were forgotten
 	Rounds bool             // the rows are rounds, not tasks
+
+	Verdict error // see publisher.Verdict
 }
 
 // Table returns a job's results so far; see publisher.Backend. It includes the jobs that extend or retry the job, and
@@ -41,7 +43,7 @@ func (c *Client) Table(ctx context.Context, id task.JobID, reader table.Reader) 
 	for _, warning := range t.Table.Warnings() {
 		c.logf("%s", warning)
 	}
-	return t.Table, err
+	return t.Table, cmp.Or(err, t.Verdict)
 }
 
 // ReadTable is like Table, and can report rows as they arrive.
@@ -65,11 +67,16 @@ func (c *Client) ReadTable(ctx context.Context, id task.JobID, o TableOptions) (
 		}
 		attendance.end()
 	}
-	report, err := c.certifySweep(ctx, id)
-	if err == nil && (!o.Follow || t.confirm(report) != nil) { // the sample may have brought errata
-		t, err = c.readTable(ctx, id, o)
+	for tries := 1; ; tries++ {
+		report, err := c.CheckSweep(ctx, id, o.Reader)
+		if err == nil && (!o.Follow || t.confirm(report) != nil) { // the sample may have brought errata
+			t, err = c.readTable(ctx, id, o)
+		}
+		t.Table.Statement, t.Verdict = report.Statement, report.Err()
+		if err != nil || t.confirm(report) == nil || tries > 1 { // the first results may have come in between
+			return t, cmp.Or(err, t.confirm(report))
+		}
 	}
-	return t, cmp.Or(err, t.confirm(report))
 }
 
 func (c *Client) readTable(ctx context.Context, id task.JobID, o TableOptions) (t JobTable, err error) {
@@ -135,7 +142,7 @@ func (c *Client) readSweep(ctx context.Context, id task.JobID, o TableOptions) (
 	for _, j := range sw.jobs {
 		t.Caveat = cmp.Or(t.Caveat, cpuCaveat(j.View))
 	}
-	return JobTable{t, sw.current(), sw.jobs, false}, nil
+	return JobTable{Table: t, Job: sw.current(), Jobs: sw.jobs}, nil
 }
 
 // cpuCaveat returns the warning for a job whose results differed between CPU classes, or "".

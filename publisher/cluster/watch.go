@@ -9,6 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/referee"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
@@ -16,9 +17,34 @@ import (
 // pollEvery is how often a running job is polled.
 const pollEvery = 500 * time.Millisecond
 
-// Watch waits until a job has ended; see publisher.Backend.
+// Watch waits until a job has ended, and checks its results; see publisher.Backend.
 func (c *Client) Watch(ctx context.Context, id task.JobID, progress func(publisher.Status)) (status publisher.Status, err error) {
 	defer markInterrupted(ctx, &err)
+	status, err = c.Await(ctx, id, progress)
+	if err != nil {
+		return status, err
+	}
+	var report referee.Report
+	if status.State == publisher.Cancelled { // its results are checked if somebody reads them
+		report.Statement, err = c.Statement(ctx, status.View)
+	} else {
+		report, err = c.Check(ctx, table.Reader{}, status.View)
+	}
+	if err != nil {
+		return status, err
+	}
+	status.Statement = report.Statement
+	if j, err := c.Job(ctx, id); err == nil { // the sample may have certified, corrected or refuted the job
+		status.View = j
+	}
+	if err := report.Err(); err != nil {
+		return status, err
+	}
+	return status, c.Outcome(ctx, status.View)
+}
+
+// Await is the job's referee until it has ended. Unlike Watch, it says nothing about the results.
+func (c *Client) Await(ctx context.Context, id task.JobID, progress func(publisher.Status)) (status publisher.Status, err error) {
 	attendance := c.attendance()
 	defer attendance.end()
 	c.account.Watched.Add(1)
@@ -35,23 +61,7 @@ func (c *Client) Watch(ctx context.Context, id task.JobID, progress func(publish
 		}
 		return status.State == publisher.Running, nil
 	})
-	attendance.end()
-	var report referee.Report
-	if err == nil {
-		report, err = c.certify(ctx, status.View)
-	}
-	if report != nil { // the sample may have certified, corrected or refuted the job
-		if j, err := c.Job(ctx, id); err == nil {
-			status.View.Sample, status.View.Errata = j.Sample, j.Errata
-			if chain := status.View.Chain; chain != nil && j.Chain != nil {
-				chain.Certified, chain.Refuted = j.Chain.Certified, j.Chain.Refuted
-			}
-		}
-	}
-	if err != nil {
-		return status, err
-	}
-	return status, c.outcome(ctx, status.View)
+	return status, err
 }
 
 // poll calls check at once, and then every pollEvery or less often, for as long as check asks for more.
@@ -68,8 +78,8 @@ func (c *Client) poll(ctx context.Context, id task.JobID, check func() (more boo
 	}
 }
 
-// outcome returns nil if a job that has ended was successful. For a chain, it also checks the final steps' tasks.
-func (c *Client) outcome(ctx context.Context, j protocol.JobView) error {
+// Outcome returns nil if a job that has ended was successful. For a chain, it also checks the final steps' tasks.
+func (c *Client) Outcome(ctx context.Context, j protocol.JobView) error {
 	err := publisher.StatusOf(j).Err()
 	if publisher.CodeOf(err) == publisher.CodeTasksFailed {
 		return fmt.Errorf("%w; see them with: sheaf job show %s --server %s", err, j.Job, c.account.Servers())
@@ -87,7 +97,7 @@ func (c *Client) outcome(ctx context.Context, j protocol.JobView) error {
 			job, err := c.Job(ctx, step.Rounds[0].Job)
 			if err == nil {
 				job.Chain = nil // chains do not nest, whatever the coordinator says
-				err = c.outcome(ctx, job)
+				err = c.Outcome(ctx, job)
 			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", step.Name, err)

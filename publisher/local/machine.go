@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
@@ -144,6 +145,7 @@ func (m *Machine) Watch(ctx context.Context, id task.JobID, progress func(publis
 		}
 		if status.State != publisher.Running {
 			<-r.ended // the job is being retired
+			status.Statement = protocol.Statement{State: protocol.SampleLocal, Tasks: status.Total}
 			return status, cmp.Or(r.err, status.Err())
 		}
 		select {
@@ -161,7 +163,9 @@ func (m *Machine) Table(ctx context.Context, id task.JobID, reader table.Reader)
 	if err != nil {
 		return table.Table{}, err
 	}
-	return r.Table(ctx, reader)
+	t, err := r.Table(ctx, reader)
+	t.Statement.State = protocol.SampleLocal // also while a chain has no directory to say so
+	return t, err
 }
 
 // Fetch copies a job's results into dir; see publisher.Backend.

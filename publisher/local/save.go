@@ -54,6 +54,7 @@ func (j *Job) fetch(ctx context.Context, dir string, options publisher.FetchOpti
 
 // Table returns a row for each task or call, with the results so far.
 func (j *Job) Table(ctx context.Context, reader table.Reader) (t table.Table, err error) {
+	t.Statement = protocol.Statement{State: protocol.SampleLocal, Tasks: j.Spec.Count(0)}
 	if t.Rows, err = j.rows(ctx, reader); err != nil {
 		return t, err
 	}

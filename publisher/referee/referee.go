@@ -1,10 +1,11 @@
-// Package referee certifies a job's results by recomputing a secret sample of its tasks on this machine. It is not an
+// Package referee certifies a job's results by recomputing a secret sample of them on this machine. It is not an
 // API; programs use package cluster.
 //
 // Serve looks after running jobs: it settles disputes, samples each level before it becomes final, and has wrong results
-// replaced. Check samples a job that has ended, and CheckFolder samples a fetched directory. None of them takes the
-// cluster's word for a specification, a program, an input or a root. Until a level's results are fixed, nothing that
-// they request depends on the draw.
+// replaced. Check samples jobs that have ended, together with those that they have read. A Stream spreads one sample
+// over many small jobs, and CheckFolder samples a fetched directory. None of them takes the cluster's word for a
+// specification, a program, an input or a root. Until a level's results are fixed, nothing that they request depends on
+// the draw.
 //
 // Every goroutine has ended when the call that started it returns.
 package referee
@@ -13,32 +14,26 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"runtime"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/lineage"
 	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/task"
-	"github.com/sheafgrid/sheaf/validation"
 )
 
 // Config configures a Referee. The zero value draws the default sample, and reports nothing.
 type Config struct {
-	Sample   uint64                           // tasks in the first sample, however long they take
-	Bound    uint32                           // the sample must show this bound, however long that takes
-	Cores    int                              // tasks at a time; the default is half the CPUs
-	Say      func(format string, args ...any) // receives remarks for the user
-	Progress func(done, all uint64)           // is called while the user waits for a sample, by one goroutine at a time
-
-	// Stream spreads the default sample over all submitted jobs, which are too small for one of their own: it would have
-	// all their tasks. A secret draw decides which jobs get one. The others are attended in the same way until they end.
-	Stream bool
+	Off    bool                             // no sample is drawn
+	Sample uint64                           // units in the first sample, however long they take
+	Bound  uint32                           // the sample must show this bound, however long that takes
+	Cores  int                              // tasks at a time; the default is half the CPUs
+	Say    func(format string, args ...any) // receives remarks for the user, and the progress of long samples
 }
 
 // asked reports whether the user has chosen the size of the sample.
@@ -47,16 +42,15 @@ func (c Config) asked() bool { return c.Sample > 0 || c.Bound > 0 }
 // Referee recomputes tasks in the sandbox. Several goroutines may use it.
 type Referee struct {
 	Config
+	Stream *Stream // is set by OpenStream
+
 	account *account.Account // nil if only this machine's files are available
 	files   store
 	runner  func() (sandbox.Runner, error)
 	cores   chan struct{} // holds a token for each running task
 
-	streamed atomic.Uint64 // tasks that were submitted with Stream
-	rowFiles sync.Map      // of task.JobID to map[task.Digest]publisher.Blob, for a stream's jobs until they are checked
-
-	warned sync.Once
-	mu     sync.Mutex // guards calls of Progress
+	rowFiles sync.Map // of task.JobID to []publisher.Blob, for a stream's jobs until they are checked
+	warned   sync.Once
 }
 
 // New returns a referee that works with an account's cluster. The account may be nil for CheckFolder.
@@ -71,8 +65,11 @@ func New(a *account.Account, c Config) *Referee {
 	return r
 }
 
-// Ready reports whether this program can run tasks at all, which takes local.Init.
+// Ready reports whether the referee draws samples, and can run tasks at all, which takes local.Init.
 func (r *Referee) Ready() bool {
+	if r.Off {
+		return false
+	}
 	_, err := r.runner()
 	return err == nil
 }
@@ -87,92 +84,16 @@ func (r *Referee) Offer(blobs []publisher.Blob) {
 // Submitted remembers what this machine has submitted, so that a cluster cannot later present another specification.
 // It also offers the blobs.
 func (r *Referee) Submitted(id task.JobID, spec []byte, strict bool, blobs []publisher.Blob) {
-	if r.Stream {
-		files := map[task.Digest]publisher.Blob{}
-		for _, b := range blobs {
-			files[b.Digest] = b
-		}
-		r.rowFiles.Store(id, files)
+	if r.Off {
+		return
+	}
+	if r.Stream != nil {
+		r.rowFiles.Store(id, blobs)
 	} else {
 		r.Offer(blobs)
 	}
 	// Without the record, the specification is still checked against the ID.
-	_ = (&record{Spec: task.Sum(spec), Strict: strict, Sample: r.Sample, Undrawn: r.Stream && !strict && !r.drawsJob(spec)}).save(id)
-}
-
-// drawsJob decides whether a job of a stream gets a sample. The first jobs do, and then each task has a chance of 3 %.
-func (r *Referee) drawsJob(encoded []byte) bool {
-	spec, err := protocol.DecodeSpec(encoded)
-	if err != nil {
-		return true
-	}
-	tasks := spec.Count(0)
-	return r.streamed.Add(tasks)-tasks < validation.LeastSample || rand.Uint64N(100*validation.DefaultSample(tasks)) < validation.SamplePercent*tasks
-}
-
-// skips reports whether a job is to be left without a sample.
-func (r *Referee) skips(rec *record) bool { return r.Stream && rec.Undrawn && !r.asked() }
-
-// size returns how many tasks of a job's level the sample of a round has.
-func (r *Referee) size(j *job, level uint8, round validation.Round) uint64 {
-	tasks := j.spec.Count(level)
-	switch {
-	case level > 0: // one wrong task spoils a reduction
-		return min(tasks, maxHeld/uint64(j.spec.Reduce.FanIn))
-	case j.spec.Prove != nil && !r.asked():
-		return min(tasks, maxHeld)
-	case !j.patient():
-		return round.Grown(tasks, validation.DefaultSample(tasks))
-	}
-	size := round.Grown(tasks, cmp.Or(r.Sample, j.record.Sample))
-	if r.Bound > 0 {
-		size = max(size, round.SampleFor(tasks, r.Bound))
-	}
-	if j.strict {
-		size = max(size, round.SampleFor(tasks, j.spec.Check.Bound))
-	}
-	return size
-}
-
-// maxHeld bounds how many lists of outputs are held in memory to check reductions and proofs.
-const maxHeld = 1 << 18
-
-// A sample may delay a job by 30 s, or by 5 % of the job's time if that is longer. The budget leaves some of that for
-// reading results.
-const (
-	leastBudget = 24 * time.Second
-	budgetShare = 25
-)
-
-// budget is the delay that samples may still add to a job, or to all the jobs of a chain.
-type budget struct {
-	mu    sync.Mutex
-	spent time.Duration
-}
-
-// spend returns a context that ends when the budget of a job of some age is used up, unless the user is patient. The
-// caller must call stop.
-func (b *budget) spend(ctx context.Context, age time.Duration, patient bool) (_ context.Context, stop func()) {
-	if patient {
-		return context.WithCancel(ctx)
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	began := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, max(leastBudget, age/budgetShare)-b.spent)
-	return ctx, func() {
-		cancel()
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.spent += time.Since(began)
-	}
-}
-
-// renew grants a new budget, since healing a job is worth more than a quick end.
-func (b *budget) renew() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.spent = 0
+	_ = (&record{Spec: task.Sum(spec), Strict: strict, Sample: r.Sample}).save(id)
 }
 
 func (r *Referee) jobView(ctx context.Context, id task.JobID) (protocol.JobView, error) {
@@ -200,15 +121,40 @@ func checkSpec(id task.JobID, salt, spec []byte) (checked bool, err error) {
 }
 
 // age returns how long a job took, or has been running.
-func (r *Referee) age(v protocol.JobView) time.Duration {
+func (r *Referee) age(v protocol.JobView) task.Millis {
 	now, _ := r.account.Remote.Now()
-	return time.Duration(cmp.Or(v.Finished, now)-v.Submitted) * time.Millisecond
+	return cmp.Or(v.Finished, now) - v.Submitted
 }
 
-func (r *Referee) progress(done, all uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.Progress != nil {
-		r.Progress(done, all)
+// tracer is the referee's cluster as package lineage reads it.
+type tracer struct{ *Referee }
+
+func (t tracer) Job(ctx context.Context, id task.JobID) (protocol.JobView, error) {
+	if t.Stream != nil && t.Stream.covers(id) {
+		return protocol.JobView{}, lineage.ErrCovered
+	}
+	return t.jobView(ctx, id)
+}
+
+func (t tracer) Spec(ctx context.Context, v protocol.JobView) ([]byte, error) {
+	return t.specOf(ctx, v)
+}
+
+func (t tracer) Page(ctx context.Context, _ *task.JobSpec, d task.Digest) ([]byte, error) {
+	b, err := t.account.Read(ctx, protocol.PathBlobs+d.String(), wasm.MaxLargeBytes)
+	if err == nil && task.Sum(b) != d {
+		err = fmt.Errorf("%w: a page of parameters does not match its digest", publisher.ErrAnswer)
+	}
+	return b, err
+}
+
+func (t tracer) Errata(ctx context.Context, id task.JobID) (all []protocol.ErratumView, _ error) {
+	for from := uint64(0); ; {
+		page, err := account.Get[protocol.ErratumPage](ctx, t.account, protocol.ErrataPath(id, from, protocol.MaxPage))
+		all = append(all, page.Errata...)
+		if err != nil || page.Done || page.Next <= from {
+			return all, err
+		}
+		from = page.Next
 	}
 }

@@ -1,7 +1,6 @@
 package referee
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -31,7 +30,6 @@ func hasLies(all []Mismatch) bool {
 type Finding struct {
 	Job task.JobID `json:"job"`
 	protocol.Statement
-	Why        string     `json:"why,omitempty"` // why the sample is smaller than intended, or why the job was stopped
 	Mismatches []Mismatch `json:"mismatches,omitempty"`
 	Replaced   int        `json:"replaced,omitempty"` // wrong results that earlier samples found
 
@@ -39,100 +37,80 @@ type Finding struct {
 	Root        task.Digest     `json:"-"` // of the results that the sample met, with errata applied
 	Roots       task.RoundRoots `json:"-"` // as released; set only by Check
 	SpecChecked bool            `json:"-"` // see checkSpec; set only by CheckFolder
-	correctable bool            // the cluster can issue errata for the mismatches
-	single      uint64          // see protocol.JobView.Single
+
+	correctable bool     // the cluster can issue errata for the mismatches
+	single      uint64   // see protocol.JobView.Single
+	excluded    bool     // a referee has convicted accounts over the job
+	liars       []string // the accounts that this machine's samples have caught
 }
 
-func newFinding(id task.JobID, spec *task.JobSpec) Finding {
-	return Finding{Job: id, Spec: spec, Statement: protocol.Unsampled(spec)}
-}
-
-func stillRunning(id task.JobID) Finding {
-	return Finding{Job: id, Statement: protocol.Statement{State: protocol.SamplePending}, Why: "it is still running. sheaf job watch waits for it, and samples it"}
-}
-
-// risk returns the share of the job's results that can be wrong.
-func (f *Finding) risk() float64 {
-	if f.State != protocol.SampleCertified {
-		return 1
-	}
-	return float64(f.WrongAtMost) / float64(f.Tasks)
-}
+func (f Finding) sampledHere() bool { return f.Checked() && !f.Reported }
 
 // add includes the sample of one level.
 func (f *Finding) add(level uint8, x levelRecord) {
-	f.Why, f.Mismatches, f.Replaced = cmp.Or(f.Why, x.Why), append(f.Mismatches, x.Wrong...), f.Replaced+len(x.Suspects)-len(x.Wrong)
+	f.Replaced, f.liars = f.Replaced+len(x.Suspects)-len(x.Wrong), append(f.liars, x.Liars...)
 	switch {
 	case len(x.Wrong) > 0:
-		f.State, f.Sample, f.WrongAtMost = protocol.SampleRefuted, 0, f.Tasks
+		f.refute(x.Wrong)
+	case !x.matched():
+		f.State, f.Sample, f.WrongAtMost, f.Why = protocol.SampleUncertified, 0, f.Size(), x.Why
 	case level > 0:
 		f.Unchecked -= x.Sample
-	case x.Sample > 0:
-		f.State, f.Sample, f.WrongAtMost, f.Root = protocol.SampleCertified, x.Sample, x.Round.WrongAtMost(f.Tasks, x.Sample), x.Root
+		f.Grade()
+	default:
+		f.Tasks, f.Unit, f.Root, f.Round, f.Rate = x.Tasks, x.Unit, x.Root, uint8(x.Round), x.Rate
+		if x.Unit != "" {
+			f.Units = x.Units
+		}
+		f.Sample, f.Targeted, f.Disputed = x.Sample, x.Targeted, x.Disputed
+		f.WrongAtMost = x.Round.WrongAtMost(x.Units, x.Sample)
+		f.Grade()
 	}
 }
 
-// Report lists the findings for a job, or for the jobs of a chain or a sweep.
-type Report []Finding
-
-// Certified reports whether a sample has certified every job.
-func (r Report) Certified() bool {
-	return len(r) > 0 && !slices.ContainsFunc(r, func(f Finding) bool { return f.State != protocol.SampleCertified })
+// refute records that some results are wrong.
+func (f *Finding) refute(wrong []Mismatch) {
+	f.State, f.Sample, f.WrongAtMost, f.Mismatches, f.Why = protocol.SampleRefuted, 0, f.Size(), wrong, ""
+	if len(wrong) > 0 {
+		f.Why = "in the sample, " + describe(wrong)
+	}
 }
 
-// Complete reports whether every job is certified, and no sample is smaller than intended.
-func (r Report) Complete() bool {
-	return r.Certified() && !slices.ContainsFunc(r, func(f Finding) bool { return f.Why != "" })
+// Report is the statement for some results, with the findings behind it. Its state is "" if there are no results.
+type Report struct {
+	protocol.Statement
+	Findings []Finding // sources first
+
+	owed bool // the user can expect a finished check
 }
 
-// Confirm returns an error if a job is certified, but same reports that the caller has read something other than
-// what the sample met. Otherwise a coordinator could show right results to the sample, and wrong ones to the user.
+// Confirm returns an error if the statement does not hold for what the caller has read of a job: if it does not cover the
+// job, or if same reports that the sample has met other results. Otherwise a coordinator could show right results to the
+// sample, and wrong ones to the user.
 func (r Report) Confirm(id task.JobID, same func(Finding) bool) error {
-	if slices.ContainsFunc(r, func(f Finding) bool { return f.Job == id && f.State == protocol.SampleCertified && !same(f) }) {
+	k := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Job == id && f.State != "" })
+	if r.owed && r.Err() == nil && (k < 0 || r.Findings[k].sampledHere() && !same(r.Findings[k])) {
 		return fmt.Errorf("%w: job %s has changed since it was sampled; try again", publisher.ErrAnswer, id)
 	}
 	return nil
 }
 
-// Err returns an error that wraps publisher.ErrWrongResults if wrong results were found and not replaced.
-func (r Report) Err() error {
-	k := slices.IndexFunc(r, func(f Finding) bool { return f.State == protocol.SampleRefuted })
-	if k < 0 {
-		return nil
-	}
-	text := ""
-	if len(r[k].Mismatches) > 0 {
-		text = ": in the sample, " + describe(r[k].Mismatches)
-	}
-	if r[k].Why != "" {
-		text += ". " + r[k].Why
-	}
-	return fmt.Errorf("job %s is %w%s", r[k].Job, publisher.ErrWrongResults, text)
-}
+// Err is publisher.Verdict for the report.
+func (r Report) Err() error { return publisher.Verdict(r.Statement, r.owed) }
 
-// String says in one line what the samples show, unless Err has more to say.
+// String says in one line what is known about the results.
 func (r Report) String() string {
-	var sample, tasks, single uint64
-	var replaced, certified int
-	weakest := r[0]
-	for _, f := range r {
-		sample, tasks, replaced = sample+f.Sample, tasks+f.Tasks, replaced+f.Replaced
-		single += f.single
-		if f.State == protocol.SampleCertified {
-			certified++
-		}
-		if cmp.Or(cmp.Compare(f.risk(), weakest.risk()), cmp.Compare(f.Unchecked, weakest.Unchecked)) > 0 {
-			weakest = f
-		}
+	var replaced int
+	var single uint64
+	text := "The results are " + r.Statement.String()
+	for _, f := range r.Findings {
+		replaced, single = replaced+f.Replaced, single+f.single
 	}
-	text := fmt.Sprintf("job %s is %s", weakest.Job, weakest.Statement)
-	if weakest.State != protocol.SampleCertified {
-		text = fmt.Sprintf("job %s is not certified: %s", weakest.Job, weakest.Why)
-	} else if weakest.Why != "" {
-		text += fmt.Sprintf(" (%s)", weakest.Why)
-	}
-	if len(r) > 1 {
-		text = fmt.Sprintf("%d of %d jobs are certified, by %s of their %s tasks. The weakest: %s", certified, len(r), quantity.Grouped(sample), quantity.Grouped(tasks), text)
+	switch sampled := slices.ContainsFunc(r.Findings, Finding.sampledHere); {
+	case sampled && r.Jobs > 1:
+		text = "Sample on this machine: the results are " + r.Statement.String()
+	case sampled:
+		text = fmt.Sprintf("Sample on this machine: job %s is %s", r.Findings[len(r.Findings)-1].Job, r.Statement)
 	}
 	if replaced > 0 {
 		text += fmt.Sprintf(". Earlier samples found %s, since replaced", terminal.Plural(replaced, "wrong result"))
@@ -140,7 +118,7 @@ func (r Report) String() string {
 	if single > 0 {
 		text += fmt.Sprintf(". After liars were excluded, no second account was left to repeat %s", terminal.Plural(single, "task"))
 	}
-	return "Sample on this machine: " + text + "."
+	return terminal.Printable(text) + "."
 }
 
 // describe names the tasks and the accounts behind some mismatches.

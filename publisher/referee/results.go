@@ -1,6 +1,8 @@
 package referee
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -19,6 +22,9 @@ type result struct {
 	protocol.Outcome
 	Files task.OutputList
 	open  func(ctx context.Context, file int) (io.ReadCloser, error) // nil if the outputs are in the store
+
+	work  uint64
+	voted bool // some volunteer returned another result
 }
 
 func (o own) result() result { return result{Outcome: o.Outcome, Files: o.Files} }
@@ -32,6 +38,21 @@ func (r result) output(file int) opener {
 	}
 }
 
+// read returns one of the outputs.
+func (r result) read(ctx context.Context, file int) ([]byte, error) {
+	var b bytes.Buffer
+	err := copyChecked(ctx, &b, r.Files[file].Digest, r.Files[file].Size, r.output(file))
+	return b.Bytes(), err
+}
+
+// readRows puts what the task printed into its rows.
+func (r result) readRows(ctx context.Context, reader table.Reader, rows []table.Row) error {
+	return reader.ReadTask(rows, table.Result{Exit: r.Exit}, r.Files, func(file int) (io.Reader, error) {
+		b, err := r.read(ctx, file)
+		return bytes.NewReader(b), err
+	})
+}
+
 // results calls fn for a level's results in task order. A cluster's have errata applied. Files may be missing unless it is set.
 type results func(ctx context.Context, level uint8, files bool, fn func(i uint64, r result)) error
 
@@ -40,19 +61,19 @@ var errIncomplete = errors.New("some tasks have no result")
 
 // readLevel reads all of a level's results, so that the requests reveal nothing. It returns their root, and those of them
 // that are wanted.
-func (j *job) readLevel(ctx context.Context, level uint8, files bool, wanted func(i uint64) bool) (task.Digest, map[uint64]result, error) {
+func (j *job) readLevel(ctx context.Context, level uint8, files bool, wanted func(uint64, result) bool) (task.Digest, map[uint64]result, error) {
 	var tree task.Tree
 	var invalid error
 	kept := map[uint64]result{}
 	err := j.results(ctx, level, files, func(i uint64, r result) {
-		if i != tree.Size() {
+		if i != tree.Size() && !j.cancelled {
 			invalid = errIncomplete
 		}
 		if r.Exit == task.ExitFailed {
 			r = result{Outcome: protocol.Outcome{Exit: r.Exit}}
 		}
 		tree.Add(task.Leaf(i, r.Exit, r.Output))
-		if !wanted(i) {
+		if !wanted(i, r) {
 			return
 		}
 		kept[i] = r
@@ -60,7 +81,7 @@ func (j *job) readLevel(ctx context.Context, level uint8, files bool, wanted fun
 			invalid = fmt.Errorf("%w: the files of task %d do not match its result", publisher.ErrAnswer, i)
 		}
 	})
-	if err == nil && tree.Size() != j.spec.Count(level) {
+	if err == nil && tree.Size() != j.spec.Count(level) && !j.cancelled {
 		err = errIncomplete
 	}
 	return tree.Root(), kept, errors.Join(err, invalid)
@@ -69,9 +90,15 @@ func (j *job) readLevel(ctx context.Context, level uint8, files bool, wanted fun
 // clusterResults reads a job's results from its cluster, including the provisional ones.
 func (r *Referee) clusterResults(id task.JobID, spec *task.JobSpec) results {
 	return func(ctx context.Context, level uint8, files bool, fn func(uint64, result)) error {
-		errata, err := r.errata(ctx, id, level, spec.Count(level))
+		all, err := tracer{r}.Errata(ctx, id)
 		if err != nil {
 			return err
+		}
+		errata := map[uint64]protocol.ErratumView{}
+		for _, e := range all {
+			if e.Level == level {
+				errata[e.Index] = e
+			}
 		}
 		return r.readRange(ctx, id, level, 0, spec.Count(level), files, errata, fn)
 	}
@@ -106,30 +133,14 @@ func (r *Referee) page(ctx context.Context, id task.JobID, level uint8, q protoc
 }
 
 func (r *Referee) resultOf(id task.JobID, level uint8, v protocol.ResultView) result {
-	return result{protocol.Outcome{Exit: v.Exit, Output: v.Output}, v.Files, func(ctx context.Context, file int) (io.ReadCloser, error) {
+	open := func(ctx context.Context, file int) (io.ReadCloser, error) {
 		inline := map[string][]byte{task.OutputStdout: v.Stdout, task.OutputStderr: v.Stderr}[v.Files[file].Name]
 		if inline != nil {
 			return fromMemory(inline)(ctx)
 		}
 		return r.account.Open(ctx, protocol.AcceptedOutputPath(id, level, v.Index, file), 0, r.account.Key)
-	}}
-}
-
-// errata returns the corrections of a level, by task.
-func (r *Referee) errata(ctx context.Context, id task.JobID, level uint8, tasks uint64) (map[uint64]protocol.ErratumView, error) {
-	all := map[uint64]protocol.ErratumView{}
-	for from := uint64(0); ; {
-		page, err := account.Get[protocol.ErratumPage](ctx, r.account, protocol.ErrataPath(id, from, protocol.MaxPage))
-		for _, e := range page.Errata {
-			if e.Level == level && e.Index < tasks {
-				all[e.Index] = e
-			}
-		}
-		if err != nil || page.Done || page.Next <= from {
-			return all, err
-		}
-		from = page.Next
 	}
+	return result{Outcome: protocol.Outcome{Exit: v.Exit, Output: v.Output}, Files: v.Files, open: open, work: v.Work, voted: v.Wrong > 0}
 }
 
 func (r *Referee) correction(ctx context.Context, e protocol.ErratumView, files bool) (result, error) {
@@ -153,6 +164,7 @@ func (r *Referee) folderResults(f *publisher.JobFolder) results {
 			} else if r.account != nil {
 				got = r.resultOf(f.Manifest.Job, level, protocol.ResultView{Index: l.Index, Exit: l.Exit, Output: l.Output, Files: l.Files})
 			}
+			got.work, got.voted = l.Work, l.Wrong > 0
 			fn(l.Index, got)
 		})
 	}
@@ -163,16 +175,20 @@ func (j *job) returnedBy(ctx context.Context, level uint8, i uint64) (accounts, 
 	if j.account == nil || level > 0 && j.corrected { // the reduction may have been honest, but read a wrong result
 		return nil, nil
 	}
-	page, _ := account.Get[protocol.AttemptPage](ctx, j.account, protocol.AttemptsPath(j.id, level, i, 1)+"&accepted=1")
-	for _, a := range page.Attempts {
-		name := a.Account
-		if name == "" { // older clusters name only the host
-			name = fmt.Sprintf("the owner of %s (%.12s)", a.HostName, a.Host)
-		}
+	for _, a := range j.attempts(ctx, j.id, level, i, 1) {
 		if a.Index == i && a.State == "valid" {
-			accounts, cpus = append(accounts, terminal.Printable(name)), append(cpus, a.CPU)
+			accounts, cpus = append(accounts, a.Account), append(cpus, a.CPU)
 		}
 	}
 	slices.Sort(accounts)
 	return accounts, cpus
+}
+
+// attempts returns the attempts at some decided tasks, with printable names. It returns none if the cluster does not say.
+func (r *Referee) attempts(ctx context.Context, id task.JobID, level uint8, from uint64, tasks int) []protocol.AttemptView {
+	page, _ := account.Get[protocol.AttemptPage](ctx, r.account, protocol.AttemptsPath(id, level, from, tasks)+"&accepted=1")
+	for k, a := range page.Attempts {
+		page.Attempts[k].Account = terminal.Printable(cmp.Or(a.Account, fmt.Sprintf("the owner of %s (%.12s)", a.HostName, a.Host)))
+	}
+	return page.Attempts
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
@@ -129,6 +130,7 @@ type hearing struct {
 	stop   context.CancelFunc
 	budget *budget
 	view   protocol.JobView // of the job, or of its chain
+	ahead  func()           // stops precompute, if that has started
 	unable error            // why this machine cannot repeat the tasks
 	asked  uint64           // the disputes so far
 	ruled  task.Digest      // the root of the results that the latest mismatches were reported for
@@ -167,7 +169,7 @@ func (h *hearing) run(ctx context.Context, r *Referee, first protocol.Case) erro
 			return nil
 		case c = <-h.cases:
 		}
-		if h.ahead == nil && c.Sampled && !c.Complete && h.unable == nil && !h.skips(h.record) {
+		if h.ahead == nil && c.Sampled && !c.Complete && h.unable == nil {
 			h.ahead = inBackground(ctx, h.precompute)
 		}
 		var err error
@@ -201,11 +203,17 @@ func (h *hearing) open(ctx context.Context) (err error) {
 	if h.view, err = h.jobView(ctx, h.id); err != nil {
 		return err
 	}
-	j, err := h.openJob(ctx, ctx, h.view)
+	j, err := h.openJob(ctx, h.view)
 	if err != nil {
 		return err
 	}
-	h.job = j
+	h.job, h.pooled = j, h.Stream != nil
+	if err := j.takeRecord(ctx); err != nil {
+		return err
+	}
+	if size := protocol.Counted(j.spec).Inputs; size > maxForeignInputs && h.scope.Job.IsZero() && !j.patient() {
+		return fmt.Errorf("its inputs have %s, too much for a standing referee", quantity.BytesText(size))
+	}
 	if h.level >= j.spec.Levels() {
 		return fmt.Errorf("%w: job %s has no level %d", publisher.ErrAnswer, h.id, h.level)
 	}
@@ -215,7 +223,10 @@ func (h *hearing) open(ctx context.Context) (err error) {
 	if !h.scope.Job.IsZero() && h.scope.Job != h.id {
 		h.view, err = h.jobView(ctx, h.scope.Job)
 	}
-	return cmp.Or(err, h.prepare(ctx, h.level))
+	if err := cmp.Or(err, h.prepare(ctx)); err != nil || h.level > 0 || h.pooled {
+		return err
+	}
+	return h.prefetch(ctx)
 }
 
 // settle rules on disputed tasks. It computes them afresh, because a quick answer would reveal that a task was drawn.
@@ -229,7 +240,7 @@ func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
 	var below map[uint64]result
 	if able && h.level > 0 {
 		var err error
-		_, below, err = h.readLevel(ctx, h.level-1, true, func(i uint64) bool { return slices.Contains(disputes, i/uint64(h.spec.Reduce.FanIn)) })
+		_, below, err = h.readLevel(ctx, h.level-1, true, func(i uint64, _ result) bool { return slices.Contains(disputes, i/uint64(h.spec.Reduce.FanIn)) })
 		if err != nil {
 			return err
 		}
@@ -257,12 +268,15 @@ func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
 func (h *hearing) ruling(ctx context.Context, i uint64, below map[uint64]result) (protocol.Ruling, error) {
 	if !h.patient() && !h.examination() {
 		var stop context.CancelFunc
-		ctx, stop = context.WithTimeoutCause(ctx, max(leastRulingTime, rulingAges*h.age(h.view)), errOutOfTime)
+		ctx, stop = context.WithTimeoutCause(ctx, max(leastRulingTime, rulingAges*time.Duration(h.age(h.view))*time.Millisecond), errOutOfTime)
 		defer stop()
 	}
-	got, err := h.compute(ctx, h.level, i, below)
+	got, err := h.compute(ctx, h.level, i, below, 0)
 	if err == nil && got.Exit != task.ExitFailed {
 		if err = h.repeat(ctx, i, below, got); err == nil {
+			if h.level == 0 { // so that the sample need not compute it again
+				h.edit(0, false, func(x *levelRecord) { x.Own[i] = got })
+			}
 			return protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work}, nil
 		}
 	}
@@ -284,9 +298,9 @@ func (h *hearing) disputeBudget() uint64 {
 // often enough, or cannot succeed.
 func (h *hearing) certify(ctx context.Context, c protocol.Case) error {
 	end := protocol.EndSample{Job: h.id, Level: h.level, Reopened: c.Reopened}
-	if h.unable == nil && !h.skips(h.record) {
+	if h.unable == nil {
 		before := h.state(h.level).Suspects
-		x, err := h.timedSample(ctx, h.budget, h.age(h.view))
+		x, err := h.sample(ctx, h.budget, h.age(h.view))
 		if err != nil {
 			return err
 		}
@@ -303,26 +317,16 @@ func (h *hearing) certify(ctx context.Context, c protocol.Case) error {
 			}
 			return err
 		}
-		end.Certificate = protocol.Certificate{Sample: x.Sample, Round: uint8(x.Round), Refuted: hasLies(x.Wrong)}
+		end.Certificate = x.certificate(h.account.Remote.Contact().View.Version)
 	}
 	_, err := h.account.Call(ctx, protocol.PurposeEndSample, end)
 	return err
 }
 
-// timedSample is sample within a budget, unless the user is patient. The budget also ends the precomputing.
-func (s *sampler) timedSample(ctx context.Context, b *budget, age time.Duration) (levelRecord, error) {
-	timed, stop := b.spend(ctx, age, s.patient())
-	defer stop()
-	if s.ahead != nil {
-		context.AfterFunc(timed, s.ahead)
-	}
-	return s.sample(ctx, timed)
-}
-
 // abandon stops a job for which only convicted volunteers are left.
 func (h *hearing) abandon(ctx context.Context, c protocol.Case) error {
 	h.edit(h.level, true, func(x *levelRecord) {
-		x.Why = "Every volunteer who could finish it has been caught returning wrong results, so it was stopped. Submit it again when other volunteers have joined"
+		x.Why = "every volunteer who could finish it has been caught returning wrong results, so it was stopped. Submit it again when other volunteers have joined"
 	})
 	_, err := h.account.Call(ctx, protocol.PurposeEndSample, protocol.EndSample{Job: h.id, Level: h.level, Reopened: c.Reopened, Certificate: protocol.Certificate{Refuted: true}})
 	return err
@@ -369,13 +373,14 @@ func (r *Referee) Follow(ctx context.Context, v protocol.JobView) (stop func()) 
 			}
 			return
 		}
-		j, err := r.openJob(ctx, ctx, v)
+		j, err := r.openJob(ctx, v)
 		if err != nil {
 			return
 		}
 		defer j.close()
-		if j.prepare(ctx, 0) == nil {
-			(&sampler{job: j}).precompute(ctx)
+		s := &sampler{job: j}
+		if j.takeRecord(ctx) == nil && s.prepare(ctx) == nil && j.prefetch(ctx) == nil {
+			s.precompute(ctx)
 		}
 	})
 }

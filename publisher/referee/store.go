@@ -48,7 +48,7 @@ func storePath(d task.Digest) string {
 
 // open returns a program or an input, which it first copies from a local file or downloads if necessary.
 // Tasks that need the same file take turns, so that it is downloaded once.
-func (s *store) open(ctx context.Context, d task.Digest, limit int64) (io.ReadCloser, error) {
+func (s *store) open(ctx context.Context, d task.Digest, limit int64) (*os.File, error) {
 	turn := make(chan struct{})
 	defer close(turn)
 	for {
@@ -65,7 +65,7 @@ func (s *store) open(ctx context.Context, d task.Digest, limit int64) (io.ReadCl
 	}
 }
 
-func (s *store) fetch(ctx context.Context, d task.Digest, limit int64) (io.ReadCloser, error) {
+func (s *store) fetch(ctx context.Context, d task.Digest, limit int64) (*os.File, error) {
 	err := ErrMissing
 	if fsutil.Exists(storePath(d)) {
 		err = nil

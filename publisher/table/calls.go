@@ -14,6 +14,9 @@ import (
 // Point returns the row's position among all rows of its job's split.
 func (r *Row) Point() uint64 { return r.Spec.Point(r.Task)*r.Spec.PerTask() + uint64(r.Call) }
 
+// CallDir returns the prefix of the names of a packed call's files among its task's outputs.
+func (r *Row) CallDir() string { return fmt.Sprintf("%s%s%d/", task.OutputDir, task.CallsDir, r.Point()) }
+
 // OfTask returns the part of a job's Rows that belongs to task i. That is one row, unless the job is packed.
 func OfTask(rows []Row, i uint64) []Row {
 	size := rows[0].Spec.PerTask()
@@ -33,7 +36,7 @@ func (r Reader) ReadTask(rows []Row, result Result, files task.OutputList, open 
 		if err := cmp.Or(err, err2); err != nil {
 			return err
 		}
-		calls, complete := splitCalls(result, stdout, stderr, rows[0].Point(), len(rows))
+		calls, complete := splitCalls(result, stdout, stderr, rows)
 		for k := range rows {
 			_ = r.Read(&rows[k], calls[k]) // from memory
 			rows[k].Lost = !complete
@@ -44,17 +47,17 @@ func (r Reader) ReadTask(rows []Row, result Result, files task.OutputList, open 
 
 // splitCalls returns the result of each call of a packed task. If the task ended early, no call has a result: any of
 // them may have used up the limits that they share.
-func splitCalls(whole Result, stdout, stderr []byte, first uint64, n int) (calls []Result, complete bool) {
-	calls = make([]Result, n)
+func splitCalls(whole Result, stdout, stderr []byte, rows []Row) (calls []Result, complete bool) {
+	calls = make([]Result, len(rows))
 	for k := range calls {
-		printed, exit, found := cutCall(&stdout, first+uint64(k))
+		printed, exit, found := cutCall(&stdout, rows[k].Point())
 		if !found || whole.Exit > 1 || exit != 0 && whole.Exit == 0 {
 			for k := range calls {
 				calls[k] = Result{Exit: max(whole.Exit, 1), Why: "its shared task ended early; see sheaf job retry --lost"}
 			}
 			return calls, false
 		}
-		said, _, _ := cutCall(&stderr, first+uint64(k))
+		said, _, _ := cutCall(&stderr, rows[k].Point())
 		calls[k] = Result{Exit: exit, Provisional: whole.Provisional, Stdout: bytes.NewReader(printed), Stderr: bytes.NewReader(said)}
 	}
 	return calls, true

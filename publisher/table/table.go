@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/overrun"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -117,6 +118,8 @@ type Table struct {
 	Rows      []Row
 	Forgotten []task.JobID // the jobs of the sweep whose results were deleted
 	Caveat    string       // a further warning, such as that results differed between CPU classes
+
+	Statement protocol.Statement // what is known about the correctness of the rows
 }
 
 // Count is how many rows are in a state.
@@ -220,5 +223,7 @@ func (t Table) MarshalJSON() ([]byte, error) {
 		Columns    []string `json:"columns"`
 		Rows       []Row    `json:"rows"`
 		Warnings   []string `json:"warnings,omitempty"`
-	}{parameters, printed, t.Rows, t.Warnings()})
+
+		Statement protocol.Statement `json:"statement,omitzero"`
+	}{parameters, printed, t.Rows, t.Warnings(), t.Statement})
 }

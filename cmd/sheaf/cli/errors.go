@@ -39,6 +39,8 @@ func ExitCode(ctx context.Context, err error) int {
 		return terminal.ExitOK
 	case publisher.CodeUsage, publisher.CodeUnknownName, publisher.CodeAmbiguousName:
 		return terminal.ExitUsage
+	case publisher.CodeUnchecked:
+		return terminal.ExitUnchecked
 	case publisher.CodeUnavailable:
 		return terminal.ExitUnavailable
 	case publisher.CodeTasksFailed, publisher.CodeChainStopped:
@@ -53,6 +55,7 @@ var codeByExit = map[int]publisher.Code{
 	terminal.ExitInvalid:     publisher.CodeCheckFailed,
 	terminal.ExitUnavailable: publisher.CodeUnavailable,
 	terminal.ExitTaskErrors:  publisher.CodeTasksFailed,
+	terminal.ExitUnchecked:   publisher.CodeUnchecked,
 	terminal.ExitInterrupted: publisher.CodeInterrupted,
 }
 

@@ -47,8 +47,9 @@ func (f ServerFlags) orUsualServer() ServerFlags {
 	return f
 }
 
-// Results returns publisher.PlanOptions.Results, which connects when it is first called.
-func (f ServerFlags) Results(a *terminal.Terminal) func() (publisher.Source, error) {
+// Results returns publisher.PlanOptions.Results, which connects when it is first called. here says that the results will
+// be read on this machine.
+func (f ServerFlags) Results(a *terminal.Terminal, here bool) func() (publisher.Source, error) {
 	from := f.orUsualServer()
 	if len(from.Server) == 0 {
 		return nil
@@ -58,7 +59,11 @@ func (f ServerFlags) Results(a *terminal.Terminal) func() (publisher.Source, err
 		if err != nil {
 			return nil, err
 		}
-		return s.Source(), nil
+		if !here {
+			return s.Source(), nil
+		}
+		err = (*sampleSize)(&s.Config.Sample).UnmarshalText([]byte(os.Getenv("SHEAF_SAMPLE")))
+		return &checkedSource{Source: s.Source(), session: s}, err
 	})
 }
 
@@ -79,7 +84,7 @@ func (f ServerFlags) plan(a *terminal.Terminal, file *publisher.ChainFile, find 
 	tools.Check = check
 	draw, erase := a.ReadingBar()
 	defer erase()
-	return file.PlanWith(a.Context, publisher.PlanOptions{Python: f.Python(a), Environments: tools, Try: local.TryTask(a.Warn), Find: find, Results: f.Results(a), Progress: draw, Warn: func(format string, args ...any) {
+	return file.PlanWith(a.Context, publisher.PlanOptions{Python: f.Python(a), Environments: tools, Try: local.TryTask(a.Warn), Find: find, Results: f.Results(a, check != nil), Progress: draw, Warn: func(format string, args ...any) {
 		erase()
 		a.Warn(format, args...)
 	}})

@@ -1,21 +1,28 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
+	"sync"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // RefutedText warns the reader of a directory; see publisher.Manifest.Refuted.
 const RefutedText = "These results are NOT certified: wrong results had been found, or a referee had stopped the job, before they were fetched. sheaf job show lists any corrections."
 
-// ResultFlags are the ServerFlags of a command that reads results, and certifies the user's own with a sample.
+// ResultFlags are the ServerFlags of a command that reads results, and checks the user's own with a sample.
 type ResultFlags struct {
-	Sample sampleSize `help:"How many tasks to recompute on this machine to certify your job's results, or off. Default: 3 %, from 20 to 3,300, within a time budget." env:"SHEAF_SAMPLE" placeholder:"N"`
+	Sample sampleSize `help:"How many tasks, calls or requests to recompute on this machine to check your job's results, or off. Default: 3 %, from 20 to 3,300." env:"SHEAF_SAMPLE" placeholder:"N"`
 	ServerFlags
 }
 
@@ -45,16 +52,32 @@ func (f *ResultFlags) ReaderOf(a *terminal.Terminal, name string) (*Session, tas
 	return s, id, err
 }
 
-// SampleProgress returns a function that draws the progress of a sample, and erases it at the end.
-func SampleProgress(a *terminal.Terminal) func(done, all uint64) {
-	show, erase := a.StatusLine()
-	return func(done, all uint64) {
-		if all == 0 {
-			erase()
-		} else {
-			show("Recomputing a sample on this machine: %d of %d tasks", done, all)
-		}
+// Owes reports whether the user can expect a finished check of the results that an account has published.
+func (f *ResultFlags) Owes(publisher task.Key) bool {
+	key, err := identity.Load(cmp.Or(f.Account, userdir.AccountFile()), identity.Account)
+	return f.Sample >= 0 && err == nil && protocol.PublicKey(key) == publisher
+}
+
+// checkedSource checks the jobs whose results are read on this machine, since nothing will trace them later.
+type checkedSource struct {
+	publisher.Source
+	session *Session
+	checks  sync.Map // of task.JobID to a function that returns the verdict
+}
+
+func (s *checkedSource) Job(ctx context.Context, id task.JobID) (protocol.JobView, error) {
+	v, err := s.Source.Job(ctx, id)
+	if err != nil {
+		return v, err
 	}
+	verdict, _ := s.checks.LoadOrStore(id, sync.OnceValue(func() error {
+		report, err := s.session.Check(ctx, table.Reader{}, v)
+		if err == nil && publisher.CodeOf(report.Err()) == publisher.CodeUnchecked {
+			return publisher.CodeUnchecked.Errorf("job %s is %s. To read it anyway, set SHEAF_SAMPLE=off", id, report.Statement)
+		}
+		return cmp.Or(err, report.Err())
+	}))
+	return v, verdict.(func() error)()
 }
 
 // WaitNotes returns a function that says when volunteers start and stop compiling a job's program, and what blocks the

@@ -50,7 +50,6 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	if err != nil {
 		return err
 	}
-	s.SampleProgress = cli.SampleProgress(a)
 	j, err := s.KeptJob(a.Context, id)
 	if err == nil && j.Chain != nil && c.OnlyLast {
 		j, err = lastJob(a, s, j)

@@ -54,7 +54,7 @@ func (r *localRun) chain(c *local.Chain) error {
 		r.Report.Deleted = c.Deleted
 	}
 	r.Say("")
-	err := r.FinishChain(c.Folder, true)
+	err := r.FinishChain(c.Folder)
 	if err == nil {
 		for i, file := range r.steps {
 			if job := c.LastJob(c.Folder.Chain.Steps[i].Name); c.Stop == nil && job != nil && file.Gather != "" {

@@ -57,20 +57,20 @@ func (f *recomputeFlags) wanted() bool { return f.Sample != nil || f.Bound != ni
 func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string, native bool) (referee.Report, error) {
 	if native && !f.AllowNative {
 		if err := f.agreeToNative(a); err != nil {
-			return nil, err
+			return referee.Report{}, err
 		}
 	}
 	a.Say("Recomputing a random sample on this machine.")
 	sample, bound := *cmp.Or(f.Sample, new(uint64)), *cmp.Or(f.Bound, new(float64))
-	r := referee.New(f.cluster(a, cluster), referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Say: a.Warn, Progress: cli.SampleProgress(a)})
+	r := referee.New(f.cluster(a, cluster), referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Say: a.Warn})
 	if f.From != "" {
 		file, err := (&tables.JobFlags{File: f.From, Model: f.Model}).Load(a, f.Python(a))
 		if err != nil {
-			return nil, err
+			return referee.Report{}, err
 		}
 		plan, err := f.PlanHere(a, file, func(string) (task.JobID, error) { return task.JobID{1}, nil }) // only its files matter
 		if err != nil {
-			return nil, err
+			return referee.Report{}, err
 		}
 		r.Offer(plan.Blobs)
 	}

@@ -43,6 +43,7 @@ func (c *showCommand) Run(a *app) error {
 // showReport is what sheaf job show prints with --json.
 type showReport struct {
 	protocol.JobView
+	Statement     protocol.Statement     `json:"statement,omitzero"` // unlike the view's sample, it covers what the job has read
 	TaskErrors    []cluster.Failure      `json:"task_errors,omitempty"`
 	Overruns      []cluster.Failure      `json:"stopped_attempts,omitempty"`
 	Disagreements []cluster.Disagreement `json:"disagreements,omitempty"`
@@ -61,6 +62,10 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 	}
 	defer warnOfDamage(a, s, j)
 	report := showReport{JobView: j}
+	report.Statement, err = s.Statement(a.Context, j)
+	if err != nil {
+		a.Warn("could not find out how well the results are checked: %v", err)
+	}
 	report.Disagreements, err = s.Disagreements(a.Context, j)
 	if err != nil {
 		a.Warn("could not check whether volunteers' results differ: %v", err)
@@ -71,7 +76,7 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 	}
 	if j.Chain != nil {
 		a.Print(report)
-		showChain(a, j)
+		showChain(a, j, report.Statement)
 		showSteps(a, j.Chain)
 		showDisagreements(a, report.Disagreements)
 		showOverruns(a, report.Overruns)
@@ -92,7 +97,7 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 		a.Print(report)
 		return nil
 	}
-	showJob(a, j, spec)
+	showJob(a, j, spec, report.Statement)
 	showPrivacy(a, s, j)
 	if report.Environment != nil {
 		a.Say("Environment: %s. sheaf job fetch saves the full list as %s.", environments.Summary(report.Environment), lock.FileName)
@@ -122,7 +127,7 @@ func warnOfDamage(a *app, s *cli.Session, j protocol.JobView) {
 }
 
 // showJob prints the state of a job. spec may be nil.
-func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
+func showJob(a *app, j protocol.JobView, spec *task.JobSpec, known protocol.Statement) {
 	a.Say("Job %s  %s", j.Job, j.Name)
 	a.Say("  project      %s", j.Project)
 	a.Say("  state        %s", j.StateText())
@@ -158,9 +163,7 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 	if j.Single > 0 {
 		a.Say("  unconfirmed  %s came from one account only, because no other was left after liars were excluded", terminal.Plural(j.Single, "result"))
 	}
-	if j.Sample != nil {
-		a.Say("%s", terminal.Fold("  sample       ", j.Sample.String()))
-	}
+	showStatement(a, known)
 	if p := j.Progress; p != nil {
 		a.Say("  attempts     %d handed out, %d returned, %d of them rejected%s", p.Attempts, p.Returned, p.Wrong, perResultText(j))
 		if text := wrongText(j); text != "" {
@@ -186,6 +189,12 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec) {
 			accepted, when = "a result came back and passed any spot check (acceptance is revoked if the machine is caught returning a wrong result)", ", once the estimated error rate is within the bound"
 		}
 		a.Say("Started: handed out at least once. Accepted: %s; only the publisher can fetch the result. Final: released for anyone to fetch, unless the job is private, in groups of up to 4,096 tasks%s.", accepted, when)
+	}
+}
+
+func showStatement(a *app, s protocol.Statement) {
+	if s.State != "" {
+		a.Say("%s", terminal.Fold("  sample       ", terminal.Printable(s.String())))
 	}
 }
 

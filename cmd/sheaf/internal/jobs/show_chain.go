@@ -11,7 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-func showChain(a *app, j protocol.JobView) {
+func showChain(a *app, j protocol.JobView, known protocol.Statement) {
 	c := j.Chain
 	a.Say("Chain %s  %s", j.Job, j.Name)
 	a.Say("  project      %s", j.Project)
@@ -20,7 +20,7 @@ func showChain(a *app, j protocol.JobView) {
 	if c.Reused > 0 {
 		a.Say("  reused       %s from earlier chains", terminal.Plural(c.Reused, "job"))
 	}
-	a.Say("  sample       %s certified, %d refuted by a referee", terminal.Plural(c.Certified, "job"), c.Refuted)
+	showStatement(a, known)
 	showEnd(a, j)
 	showMarked(a, c)
 }

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"cmp"
-	"errors"
 	"reflect"
 	"slices"
 	"time"
@@ -233,13 +232,16 @@ func shortList(names []string) string {
 // awaitTable prints a job's table once the job has ended, and returns the job's outcome. Progress goes to a.
 func (c *submitCommand) awaitTable(a *app, p *tables.Printer, s *cli.Session, id task.JobID) error {
 	if !c.Follow {
-		if ended, err := follow(a, s, id); ended == nil || errors.Is(err, publisher.ErrWrongResults) {
+		if ended, err := follow(a, s, id, s.Await); ended == nil {
 			return err
 		}
 	}
-	err := p.FromCluster(s, id)
+	if err := p.FromCluster(s, id); err != nil {
+		return leave(a, s, id, err)
+	}
+	j, err := s.Job(a.Context, id)
 	if err == nil {
-		_, err = s.Watch(a.Context, id, nil)
+		err = s.Outcome(a.Context, j)
 	}
 	return leave(a, s, id, err)
 }

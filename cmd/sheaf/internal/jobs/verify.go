@@ -34,14 +34,15 @@ type verifyResult struct {
 	Job task.JobID `json:"job"`
 	publisher.Report
 
-	ResultRoot task.Digest    `json:"result_root,omitzero"`
-	ReduceRoot task.Digest    `json:"reduce_root,omitzero"`
-	RetryRoots []task.Digest  `json:"retry_roots,omitempty"`
-	Chain      *verifiedChain `json:"chain,omitempty"`
-	Samples    referee.Report `json:"samples,omitempty"` // with --sample or --bound, one for each job
-	Refuted    bool           `json:"refuted,omitempty"`
+	ResultRoot task.Digest       `json:"result_root,omitzero"`
+	ReduceRoot task.Digest       `json:"reduce_root,omitzero"`
+	RetryRoots []task.Digest     `json:"retry_roots,omitempty"`
+	Chain      *verifiedChain    `json:"chain,omitempty"`
+	Samples    []referee.Finding `json:"samples,omitempty"` // with --sample or --bound, one for each job
+	Refuted    bool              `json:"refuted,omitempty"`
 
-	local bool // the results were computed without a cluster
+	sampled referee.Report
+	local   bool // the results were computed without a cluster
 }
 
 // verifiedChain holds the extra fields for a chain. The counts in verifyResult then cover all of the chain's jobs.
@@ -123,10 +124,10 @@ func (c *VerifyCommand) Run(a *app) error {
 	c.show(a, r)
 	r.OK = r.OK && !r.Refuted
 	if r.OK && c.wanted() {
-		if r.Samples, err = c.recompute(a, cluster, c.Dir, report.Native); err != nil {
+		if r.sampled, err = c.recompute(a, cluster, c.Dir, report.Native); err != nil {
 			return err
 		}
-		r.OK = r.Samples.Complete()
+		r.OK, r.Samples = r.sampled.Checked(), r.sampled.Findings
 	}
 	a.Print(r)
 	return c.conclude(a, r)
@@ -134,12 +135,12 @@ func (c *VerifyCommand) Run(a *app) error {
 
 // conclude says what is known about the correctness of the results, and returns the exit code.
 func (c *VerifyCommand) conclude(a *app, r verifyResult) error {
-	switch wrong := r.Samples.Err(); {
-	case wrong != nil:
+	switch wrong := r.sampled.Err(); {
+	case errors.Is(wrong, publisher.ErrWrongResults):
 		a.Say("WRONG  %s.", wrong)
 		return terminal.Told(terminal.ExitInvalid)
 	case len(r.Samples) > 0:
-		a.Say("%s", r.Samples)
+		a.Say("%s", r.sampled)
 		if !r.OK {
 			return terminal.Told(terminal.ExitFailed)
 		}

@@ -28,19 +28,22 @@ func (c *watchCommand) Run(a *app) error {
 
 // watch follows a job until it ends, and prints its outcome.
 func watch(a *app, s *cli.Session, id task.JobID) error {
-	j, outcome := follow(a, s, id)
-	switch {
-	case j == nil:
+	status, outcome := follow(a, s, id, s.Watch)
+	if status == nil {
 		return outcome
+	}
+	j := &status.View
+	a.Print(showReport{JobView: *j, Statement: status.Statement})
+	switch {
 	case j.Chain != nil:
 		j.WaitsFor, j.Helps = "", "" // the error repeats them
-		showChain(a, *j)
+		showChain(a, *j, status.Statement)
 	case !a.JSON:
 		kinds, err := s.Failures(a.Context, *j)
 		if err != nil {
 			return err
 		}
-		showJob(a, *j, nil)
+		showJob(a, *j, nil, status.Statement)
 		showTaskErrors(a, *j, kinds, s.Servers())
 	}
 	if publisher.Done.Is(j.State) && !j.Forgotten() && !j.Withheld() {
@@ -69,12 +72,16 @@ func leave(a *app, s *cli.Session, id task.JobID, err error) error {
 // would bury the lines of the rounds.
 const slowJob, slowJobInALog = 2 * time.Second, time.Minute
 
+// waitFunc is cluster.Client.Watch, or Await if the results will be checked when they are read.
+type waitFunc func(context.Context, task.JobID, func(publisher.Status)) (publisher.Status, error)
+
 // follow shows a job's progress until it ends: bars on a terminal, a line for each change elsewhere, and an object for
-// each change with --json. It returns the final view and the job's outcome, or nil and the reason why it gave up.
-func follow(a *app, s *cli.Session, id task.JobID) (ended *protocol.JobView, err error) {
+// each change with --json. It returns what wait does, or nil and the reason why it gave up.
+func follow(a *app, s *cli.Session, id task.JobID, wait waitFunc) (_ *publisher.Status, err error) {
+	ended := false
 	printed, since, meter := map[string]int{}, time.Now(), terminal.NewJobMeter(a)
 	note, obstacles := cli.WaitNotes(a, s), s.Obstacles()
-	last, err := s.Watch(a.Context, id, func(status publisher.Status) {
+	last, err := wait(a.Context, id, func(status publisher.Status) {
 		j := status.View
 		if a.JSON { // otherwise the meter says it
 			note(j)
@@ -83,9 +90,7 @@ func follow(a *app, s *cli.Session, id task.JobID) (ended *protocol.JobView, err
 			showOverruns(a, kinds)
 			meter.Draw()
 		}
-		if status.State != publisher.Running {
-			ended = &j
-		}
+		ended = status.State != publisher.Running
 		if j.Chain == nil {
 			meter.Show(j)
 			return
@@ -96,17 +101,16 @@ func follow(a *app, s *cli.Session, id task.JobID) (ended *protocol.JobView, err
 			a.Say("%s", news)
 			since, meter = time.Now(), terminal.NewJobMeter(a)
 		}
-		if waited := time.Since(since); ended != nil {
+		if waited := time.Since(since); ended {
 			meter.Clear()
-			a.Print(j)
 		} else if !a.JSON && (j.Compiling != "" || waited > slowJobInALog || waited > slowJob && meter.Width > 0) {
 			meter.Show(s.CurrentJob(a.Context, j))
 		}
 	})
-	if ended == nil {
+	if !ended {
 		return nil, leave(a, s, id, err)
 	}
-	return &last.View, err
+	return &last, err
 }
 
 // roundNews describes a job of a chain that has ended.

@@ -1,0 +1,258 @@
+// Package lineage decides what is known about some results, and about everything that they were computed from. Every
+// command, library call and page that gives out a cluster's results gets its protocol.Statement from State.
+//
+// It follows the steps and rounds of chains, the jobs that a chain comes after, and the results that input columns name.
+// It recomputes nothing itself, and starts no goroutines.
+package lineage
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// Cluster is where the jobs are.
+type Cluster interface {
+	Job(context.Context, task.JobID) (protocol.JobView, error)
+	// Spec returns the encoded specification of a job or a chain.
+	Spec(context.Context, protocol.JobView) ([]byte, error)
+	// Page returns a blob of the index of a job's table.
+	Page(context.Context, *task.JobSpec, task.Digest) ([]byte, error)
+	// Errata returns all of a job's corrections.
+	Errata(context.Context, task.JobID) ([]protocol.ErratumView, error)
+}
+
+// ErrCovered is what Cluster.Job may return for a source that the caller has a statement for, so that it is left out.
+var ErrCovered = errors.New("another statement covers the job")
+
+// Job is one of the jobs behind some results.
+type Job struct {
+	ID       task.JobID
+	Reported protocol.Statement // by the cluster, about this job alone
+
+	Source     bool     // its results are not handed over, but another job has read them
+	Read       []uint64 // the tasks whose results an input column names
+	Superseded bool     // a later job of its sweep may have retried its failed tasks
+
+	step  *task.Step // of its chain, or else the job itself; nil if its specification cannot be read
+	round uint32
+}
+
+// Matches reports whether a specification is the one that the job's sources were traced by.
+func (j *Job) Matches(spec *task.JobSpec) bool {
+	return j.step != nil && bytes.Equal(protocol.EncodeSpec(spec), protocol.EncodeSpec(j.step.Round(j.round, spec.Results)))
+}
+
+// Readable reports whether the cluster still has the job's results, and shows them to the reader.
+func (j *Job) Readable() bool { return j.step != nil }
+
+// walk collects the jobs behind some results.
+type walk struct {
+	Cluster
+	jobs    []*Job // each after those that it has read
+	byID    map[task.JobID]*Job
+	chains  []place
+	running bool // some chain has more jobs to come
+}
+
+// place is the part of a chain that was walked: all of it, or what leads up to one job.
+type place struct {
+	view protocol.JobView
+	upTo *protocol.ChainPlace
+}
+
+// maxJobs bounds a walk, and thereby its depth.
+const maxJobs = 200_000
+
+// add walks a job or a chain, and returns the job with its results. That is nil if a chain has not begun.
+func (w *walk) add(ctx context.Context, v protocol.JobView) (*Job, error) {
+	if known, ok := w.byID[v.Job]; ok {
+		return known, nil
+	}
+	if len(w.byID) >= maxJobs {
+		return nil, fmt.Errorf("the results depend on more than %d jobs, which are too many to check", maxJobs)
+	}
+	j := &Job{ID: v.Job, Reported: Reported(v.Sample, v.Errata > 0), Source: true}
+	w.byID[j.ID] = j
+	var err error
+	switch {
+	case v.Forgotten() || v.Withheld():
+		w.jobs = append(w.jobs, j)
+	case v.Chain != nil:
+		j, err = w.addChain(ctx, place{view: v})
+		w.byID[v.Job] = j
+	case v.PartOf != nil:
+		var chain protocol.JobView
+		chain, err = w.Job(ctx, v.PartOf.Chain)
+		if err == nil {
+			delete(w.byID, j.ID)
+			j, err = w.addChain(ctx, place{chain, v.PartOf})
+		}
+		if err == nil && (j == nil || j.ID != v.Job) {
+			err = mismatch(v.PartOf.Chain)
+		}
+	default:
+		err = w.addJob(ctx, j, v)
+	}
+	return j, err
+}
+
+func mismatch(chain task.JobID) error {
+	return fmt.Errorf("%w: the steps of chain %s do not match its specification", publisher.ErrAnswer, chain)
+}
+
+// Reported returns what the cluster says of a job. It has no statement for one from before cluster version 4.
+func Reported(s *protocol.Statement, errata bool) protocol.Statement {
+	if s == nil {
+		return protocol.Statement{State: protocol.SampleUncertified, Errata: errata}
+	}
+	told := *s
+	told.Why, told.Reported = "", told.Checked()
+	if told.Checked() {
+		told.Grade()
+	}
+	return told
+}
+
+// addSource walks a job or a chain whose results another job has read.
+func (w *walk) addSource(ctx context.Context, id task.JobID) (*Job, error) {
+	if known, ok := w.byID[id]; ok {
+		return known, nil
+	}
+	v, err := w.Job(ctx, id)
+	if err == ErrCovered {
+		return nil, nil
+	} else if protocol.HasCode(err, protocol.CodeNotFound) || protocol.HasCode(err, protocol.CodeDamaged) {
+		v = protocol.JobView{Job: id, Retention: &protocol.Retention{Forgotten: 1}}
+	} else if err != nil {
+		return nil, fmt.Errorf("the results depend on job %s: %w", id, err)
+	}
+	return w.add(ctx, v)
+}
+
+func (w *walk) addJob(ctx context.Context, j *Job, v protocol.JobView) error {
+	encoded, err := w.Spec(ctx, v)
+	if err != nil {
+		return err
+	}
+	spec, err := protocol.DecodeSpec(encoded)
+	if err != nil {
+		return err
+	}
+	j.step = &task.Step{Job: *spec}
+	err = w.addColumns(ctx, spec)
+	w.jobs = append(w.jobs, j)
+	return err
+}
+
+// addColumns walks the jobs whose results a job's input columns name.
+func (w *walk) addColumns(ctx context.Context, spec *task.JobSpec) error {
+	if len(spec.Split.InputColumns()) == 0 {
+		return nil
+	}
+	var page []byte
+	blobs := table.Blobs(func(d task.Digest) ([]byte, error) { return w.Page(ctx, spec, d) })
+	for i := range spec.Count(0) {
+		var err error
+		if i == 0 || spec.PageOf(0, i) != spec.PageOf(0, i-1) {
+			if page, err = blobs.Page(spec, i); err != nil {
+				return err
+			}
+		}
+		rows, err := spec.Calls(i, page)
+		for _, row := range rows {
+			err = cmp.Or(err, w.addCells(ctx, table.Parameters(spec, row)))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *walk) addCells(ctx context.Context, row table.Fields) error {
+	for _, f := range row {
+		id, index, _, ok := task.ParseResultName(f.Text)
+		if !ok || f.Cell() == f.Text {
+			continue
+		}
+		source, err := w.addSource(ctx, id)
+		if err != nil {
+			return err
+		}
+		if source != nil {
+			source.Read = append(source.Read, index)
+		}
+	}
+	return nil
+}
+
+// addChain walks a chain, and returns the last job of the part that was asked for.
+func (w *walk) addChain(ctx context.Context, p place) (last *Job, _ error) {
+	encoded, err := w.Spec(ctx, p.view)
+	if err != nil {
+		return nil, err
+	}
+	chain, err := protocol.DecodeChain(encoded)
+	if err != nil || p.view.Chain == nil || len(chain.Steps) != len(p.view.Chain.Steps) {
+		return nil, mismatch(p.view.Job)
+	}
+	w.running = w.running || p.upTo == nil && publisher.Running.Is(p.view.State)
+	for k, rounds := range p.rounds(chain) {
+		step := &chain.Steps[k]
+		if len(rounds) > 0 {
+			if err := w.addLinks(ctx, step); err != nil {
+				return nil, err
+			}
+		}
+		for n, r := range rounds {
+			last = w.byID[r.Job]
+			if last == nil {
+				last = &Job{ID: r.Job, Reported: Reported(r.Sample, false), Source: true, step: step, round: uint32(n + 1)}
+				w.byID[r.Job], w.jobs = last, append(w.jobs, last)
+			}
+		}
+	}
+	w.chains = append(w.chains, p)
+	return last, nil
+}
+
+// addLinks walks the jobs outside a chain that one of its steps reads.
+func (w *walk) addLinks(ctx context.Context, step *task.Step) error {
+	for _, l := range step.After {
+		if l.Job.IsZero() {
+			continue
+		}
+		if _, err := w.addSource(ctx, l.Job); err != nil {
+			return err
+		}
+	}
+	return w.addColumns(ctx, &step.Job)
+}
+
+// rounds returns, for each step, the jobs that belong to the place.
+func (p place) rounds(chain *task.Chain) [][]protocol.RoundView {
+	all := make([][]protocol.RoundView, len(chain.Steps))
+	needed := map[string]bool{}
+	for k, step := range slices.Backward(chain.Steps) {
+		rounds := p.view.Chain.Steps[k].Rounds
+		switch {
+		case p.upTo == nil || needed[step.Name]:
+			all[k] = rounds
+		case step.Name == p.upTo.Step:
+			all[k] = rounds[:min(len(rounds), int(max(1, p.upTo.Round)))]
+		}
+		for _, l := range step.After {
+			needed[l.Name] = needed[l.Name] || all[k] != nil && l.Job.IsZero()
+		}
+	}
+	return all
+}

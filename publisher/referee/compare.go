@@ -1,0 +1,207 @@
+package referee
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// comparison recomputes the pieces of one sample, and compares them with the cluster's results.
+type comparison struct {
+	*sampler
+	until time.Time // after which only the required pieces begin
+
+	split sync.Map // of task number to a function that returns its claimed answers
+
+	mu        sync.Mutex // guards what follows
+	differing []uint64   // tasks
+	failure   error
+	done      uint64 // units
+}
+
+// run compares all required pieces, and then the optional ones for as long as there is time. It returns how many of
+// the optional units count. Once the sample has failed, no piece is required any more.
+func (c *comparison) run(ctx context.Context, required, optional [][]place) (extra int, _ error) {
+	defer inBackground(ctx, c.progress(required, optional))()
+	pieces := slices.Concat(required, optional)
+	skipped := make([]bool, len(pieces))
+	c.each(len(pieces), func(k int) {
+		_, begun := c.begun.Load(pieces[k][0])
+		skipped[k] = !begun && !c.knowsAll(pieces[k]) && c.outOfTime(k < len(required))
+		if skipped[k] {
+			return
+		}
+		err := c.compare(ctx, pieces[k])
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.failure = cmp.Or(c.failure, err)
+		c.done += c.count(pieces[k])
+	})
+	for k := len(required); k < len(pieces) && !skipped[k]; k++ {
+		extra += len(pieces[k])
+	}
+	return extra, c.failure
+}
+
+func (c *comparison) outOfTime(required bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.failure != nil || (!required || len(c.differing) > 0) && !time.Now().Before(c.until)
+}
+
+// compare notes the tasks of a piece whose results differ from this machine's.
+func (c *comparison) compare(ctx context.Context, piece []place) error {
+	if piece[0].part != whole {
+		if err := c.learn(ctx, piece); err != nil {
+			return err
+		}
+	}
+	for _, p := range piece {
+		confirmed, err := c.confirms(ctx, p)
+		if err != nil {
+			return err
+		}
+		if confirmed || !c.known(place{p.task, whole}) && c.outOfTime(true) {
+			continue
+		}
+		differs, err := c.differs(ctx, p.task)
+		if err != nil {
+			return err
+		}
+		c.mu.Lock()
+		if differs && len(c.differing) < protocol.MaxRulings && !slices.Contains(c.differing, p.task) {
+			c.differing = append(c.differing, p.task)
+		}
+		c.mu.Unlock()
+	}
+	return nil
+}
+
+// confirms reports whether a place is right without a look at its whole task.
+func (c *comparison) confirms(ctx context.Context, p place) (bool, error) {
+	claimed := c.claimed[p.task]
+	if c.superseded && c.gaveUp(c.level, claimed.Exit) { // it was retried, or shows as failed
+		return true, nil
+	}
+	if p.part == whole || c.known(place{p.task, whole}) {
+		return false, nil
+	}
+	split, _ := c.split.LoadOrStore(p.task, sync.OnceValues(func() ([]task.Digest, error) {
+		return c.answers(ctx, claimed, c.partsOf(p.task))
+	}))
+	answers, err := split.(func() ([]task.Digest, error))()
+	if answers == nil { // a task that failed has no answers that could be wrong, so its first unit stands for it
+		return claimed.Exit != 0 && p.part > 0, err
+	}
+	c.job.mu.Lock()
+	defer c.job.mu.Unlock()
+	return c.record.level(0).Parts[p.String()] == answers[p.part], nil
+}
+
+// count returns the number of units in some pieces.
+func (s *sampler) count(pieces ...[]place) (n uint64) {
+	for _, p := range slices.Concat(pieces...) {
+		n += s.units.size(p)
+	}
+	return n
+}
+
+// known reports whether the record has this machine's result for a place.
+func (s *sampler) known(p place) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	x := s.record.level(s.level)
+	_, hasTask := x.Own[p.task]
+	_, hasPart := x.Parts[p.String()]
+	return hasTask || hasPart
+}
+
+func (s *sampler) knowsAll(piece []place) bool {
+	return !slices.ContainsFunc(piece, func(p place) bool { return !s.known(p) })
+}
+
+// learn computes and records those places of a piece that the record lacks.
+func (s *sampler) learn(ctx context.Context, piece []place) error {
+	if piece[0].part == whole {
+		_, err := s.own(ctx, piece[0].task)
+		return err
+	}
+	_, err, _ := s.running.Do(fmt.Sprint(piece), func() (any, error) {
+		parts := slices.DeleteFunc(slices.Clone(piece), s.known)
+		if len(parts) == 0 {
+			return nil, nil
+		}
+		answers, err := s.computeParts(ctx, parts)
+		s.edit(0, false, func(x *levelRecord) {
+			for k, answer := range answers {
+				x.Parts[parts[k].String()] = answer
+			}
+		})
+		return nil, err
+	})
+	return err
+}
+
+// own returns this machine's result for a task. At level 0, it computes each task only once.
+func (s *sampler) own(ctx context.Context, i uint64) (own, error) {
+	if s.level > 0 {
+		return s.compute(ctx, s.level, i, s.below, 0)
+	}
+	got, err, _ := s.running.Do(fmt.Sprint(i), func() (any, error) {
+		s.mu.Lock()
+		got, known := s.record.level(0).Own[i]
+		s.mu.Unlock()
+		if known {
+			return got, nil
+		}
+		got, err := s.compute(ctx, 0, i, nil, 0)
+		if err == nil && got.Exit != task.ExitFailed {
+			s.edit(0, false, func(x *levelRecord) { x.Own[i] = got })
+		}
+		return got, err
+	})
+	return got.(own), err
+}
+
+// How soon and how often a long sample says how far it is.
+const (
+	firstProgress = 5 * time.Second
+	progressEvery = 30 * time.Second
+)
+
+// progress returns a function that tells the user how far the comparison is, until its context ends.
+func (c *comparison) progress(required, optional [][]place) func(context.Context) {
+	least, all := c.count(required...), c.count(required...)+c.count(optional...)
+	var cached, work uint64
+	for _, piece := range slices.Concat(required, optional) {
+		if c.knowsAll(piece) {
+			cached += c.count(piece)
+		}
+		for _, p := range piece {
+			work += c.claimed[p.task].work / max(1, c.units.size(place{p.task, whole})) * c.units.size(p)
+		}
+	}
+	each := time.Duration(work / max(1, all) / uint64(c.parallel())) // a core executes about one instruction in a nanosecond
+	return func(ctx context.Context) {
+		began := time.Now()
+		for pause := firstProgress; pace.Sleep(ctx, pause); pause = max(progressEvery, time.Since(began)/5) {
+			c.mu.Lock()
+			done := max(c.done, cached)
+			c.mu.Unlock()
+			if done > cached {
+				each = time.Since(began) / time.Duration(done-cached)
+			}
+			left := max(each*time.Duration(least-min(least, done)), min(each*time.Duration(all-done), time.Until(c.until)), time.Second)
+			c.Say("Checking job %s on this machine: %s of up to %s %ss are recomputed, with about %s left.",
+				c.id, quantity.Grouped(done), quantity.Grouped(all), cmp.Or(c.units.name, "task"), quantity.DurationText(left.Round(time.Second)))
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package referee
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// lasting is a reason why a sample proves nothing, and would prove nothing if it were repeated.
+type lasting string
+
+func (l lasting) Error() string { return string(l) }
+
+var (
+	errOtherClass error = lasting("a result differs on this machine, but it came from another kind of CPU, which may be the cause. If small differences are expected, set a tolerance with compare in the job file")
+	errUnstable   error = lasting("its program is not deterministic: repeated or resumed runs on this machine gave different results. Find the cause with sheaf app check")
+	errTooSlow    error = lasting("a task exceeds its limits on this machine. Try again on a faster one")
+
+	errOutOfTime = errors.New("the time ran out")
+)
+
+// differs reports whether the cluster's result for a task differs from this machine's, or fails its proof.
+func (s *sampler) differs(ctx context.Context, i uint64) (bool, error) {
+	claimed, proved := s.claimed[i], s.level == 0 && s.spec.Prove != nil
+	if proved && claimed.Exit == 0 {
+		holds, err := s.examine(ctx, i, claimed)
+		return !holds && err == nil, err
+	}
+	got, err := s.own(ctx, i)
+	switch {
+	case err != nil:
+		return false, err
+	case s.gaveUp(s.level, claimed.Exit) && got.Exit == 0 && proved:
+		holds, err := s.examine(ctx, i, got.result())
+		return holds && err == nil, err
+	case s.gaveUp(s.level, claimed.Exit):
+		return got.Exit == 0, nil
+	case got.Exit == task.ExitFailed:
+		return false, errTooSlow
+	}
+	same, err := s.equal(ctx, i, claimed, got.result())
+	return !same && err == nil, err
+}
+
+// confirm repeats the tasks whose results differ, and returns the mismatches that stand. If none does, it says why.
+func (s *sampler) confirm(ctx context.Context, tasks []uint64) (wrong []Mismatch, doubt error) {
+	began := time.Now()
+	found, doubts := make([]Mismatch, len(tasks)), make([]error, len(tasks))
+	var confirmed atomic.Bool
+	s.each(len(tasks), func(k int) {
+		doubts[k] = errOutOfTime
+		if !confirmed.Load() || time.Since(began) < new(budget).left(0) {
+			found[k], doubts[k] = s.mismatch(ctx, tasks[k])
+			confirmed.CompareAndSwap(false, doubts[k] != errOtherClass)
+		}
+	})
+	if slices.Contains(doubts, errUnstable) {
+		return nil, errUnstable
+	}
+	for k, m := range found {
+		if doubts[k] == nil {
+			wrong = append(wrong, m)
+		}
+	}
+	slices.SortFunc(wrong, func(a, b Mismatch) int { return cmp.Compare(a.Index, b.Index) })
+	if len(wrong) > 0 {
+		return wrong, nil
+	}
+	return nil, cmp.Or(doubts...)
+}
+
+// mismatch confirms that the cluster's result for a task is wrong.
+func (s *sampler) mismatch(ctx context.Context, i uint64) (Mismatch, error) {
+	claimed := s.claimed[i]
+	accounts, cpus := s.returnedBy(ctx, s.level, i)
+	m := Mismatch{Job: s.id, Level: s.level, Index: i, Accounts: accounts, Failed: s.gaveUp(s.level, claimed.Exit)}
+	m.Ruling = protocol.Ruling{Index: i, Outcome: claimed.Outcome, Rejects: true}
+	if s.level == 0 && s.spec.Prove != nil && claimed.Exit == 0 {
+		differs, err := s.differs(ctx, i)
+		if !differs {
+			return m, cmp.Or(err, errUnstable)
+		}
+		return m, nil
+	}
+	got, err := s.own(ctx, i)
+	if err != nil {
+		return m, fmt.Errorf("task %d: %w", i, err)
+	}
+	if s.spec.Compare == nil || got.Exit != claimed.Exit { // no program has rejected it
+		m.Ruling = protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work}
+		if s.native(s.level) && s.spec.BOINCOf(s.level) == nil && !m.Failed && !slices.Contains(cpus, local.Class().CPU) {
+			return m, errOtherClass
+		}
+	}
+	return m, s.repeat(ctx, i, s.below, got)
+}
+
+// repeat computes a task again, and returns errUnstable unless the result is the same. A task that can be resumed is
+// interrupted once, as it may have been on a volunteer's machine. A native program may depend on chance, so it runs for
+// a few seconds. It may also depend on the date, so the first task ever drawn is repeated too.
+func (s *sampler) repeat(ctx context.Context, i uint64, below map[uint64]result, first own) error {
+	err := s.reproduce(ctx, i, below, first, max(1, time.Duration(first.Work/4)))
+	if !s.native(s.level) {
+		return err
+	}
+	for runs, began := 1, time.Now(); err == nil && (runs < 5 || time.Since(began) < 3*time.Second); runs++ {
+		err = s.reproduce(ctx, i, below, first, 0)
+	}
+	if err != nil || s.level > 0 || s.spec.Prove != nil || s.units.count == 0 {
+		return err
+	}
+	i = s.units.at(s.random(0, "").Uint64N(s.units.count)).task
+	if first, err = s.own(ctx, i); err != nil {
+		return err
+	}
+	return s.reproduce(ctx, i, nil, first, 0)
+}
+
+func (s *sampler) reproduce(ctx context.Context, i uint64, below map[uint64]result, first own, interrupt time.Duration) error {
+	again, err := s.compute(ctx, s.level, i, below, interrupt)
+	if err != nil || again.Exit == task.ExitFailed || first.Exit == task.ExitFailed {
+		return cmp.Or(err, errTooSlow)
+	}
+	if same, err := s.equal(ctx, i, again.result(), first.result()); !same {
+		return cmp.Or(err, errUnstable)
+	}
+	return nil
+}
