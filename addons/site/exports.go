@@ -28,7 +28,7 @@ func (s *Site) serveCSV(w http.ResponseWriter, r *http.Request) error {
 		var b bytes.Buffer
 		err := s.tables.drawing.do(r.Context(), func() error { return curveOf(chain.Chain).WriteCSV(&b) })
 		if err == nil {
-			sendDownload(w, kind, chain.Job.String()+".csv", b.Bytes())
+			sendDownload(w, kind, downloadName(chain.Job.String(), s.statement(r, nil, chain))+".csv", b.Bytes())
 		}
 		return err
 	}
@@ -41,7 +41,7 @@ func (s *Site) serveCSV(w http.ResponseWriter, r *http.Request) error {
 	}
 	t, err := s.table(r.Context(), jobs)
 	if err == nil {
-		sendDownload(w, kind, t.fileName()+".csv", t.csv)
+		sendDownload(w, kind, downloadName(t.fileName(), s.statement(r, jobs))+".csv", t.csv)
 	}
 	return err
 }
@@ -67,7 +67,7 @@ func (s *Site) servePlot(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if chain, ok := s.Views.Chain(r.PathValue("job")); ok {
-		return send(chain.Job.String(), func() table.Sheet { return curveOf(chain.Chain) })
+		return send(downloadName(chain.Job.String(), s.statement(r, nil, chain)), func() table.Sheet { return curveOf(chain.Chain) })
 	}
 	jobs, err := s.sweep(r)
 	if err != nil {
@@ -77,10 +77,10 @@ func (s *Site) servePlot(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return send(t.fileName(), func() table.Sheet { return t.sheet })
+	return send(downloadName(t.fileName(), s.statement(r, jobs)), func() table.Sheet { return t.sheet })
 }
 
-// fileName returns the name of a download, without its extension. A file has no other place for a warning.
+// fileName returns the name of a download, without its extension.
 func (t *finalTable) fileName() string {
 	if len(t.table.Forgotten) > 0 {
 		return t.jobs[0].id.String() + "-incomplete"

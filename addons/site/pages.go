@@ -15,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/lineage"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
@@ -99,6 +100,8 @@ func (s *Site) jobPage(r *http.Request, top web.Top) (web.Page, error) {
 	page.Titles = s.titles([]protocol.JobView{page.Job})
 	if err == nil && !page.Job.Forgotten() && !page.Job.Withheld() {
 		s.addResults(r, &page, sweep)
+	} else {
+		page.Results.Statement = lineage.Reported(page.Job.Sample, page.Job.Errata > 0)
 	}
 	return page, err
 }

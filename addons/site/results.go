@@ -34,7 +34,7 @@ const (
 // says so and the rest of the page is still shown.
 func (s *Site) addResults(r *http.Request, page *web.Job, jobs []sweepJob) {
 	out := &page.Results
-	out.Running, out.Query = running(jobs), tableQuery(r)
+	out.Running, out.Query, out.Statement = running(jobs), tableQuery(r), s.statement(r, jobs)
 	for _, j := range jobs {
 		if j.forgotten {
 			continue
@@ -188,7 +188,7 @@ func curveOf(chain *protocol.ChainView) table.Sheet {
 }
 
 func (s *Site) chainPage(r *http.Request, top web.Top, chain protocol.JobView) (web.Page, error) {
-	results := web.Results{Query: tableQuery(r), Running: chain.State == "running", Rounds: true}
+	results := web.Results{Query: tableQuery(r), Running: chain.State == "running", Rounds: true, Statement: s.statement(r, nil, chain)}
 	err := s.tables.drawing.do(r.Context(), func() error {
 		addCurve(&results, curveOf(chain.Chain))
 		return nil

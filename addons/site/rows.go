@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 
-	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -57,14 +56,7 @@ func (m *tableMaker) make(ctx context.Context, jobs []sweepJob) (*finalTable, er
 }
 
 func (m *tableMaker) rows(ctx context.Context, j sweepJob) ([]table.Row, error) {
-	pages := archive.Blobs(m.site.Public)
-	if j.spec.Private != nil {
-		pages = m.site.Outputs
-	}
-	rows, err := table.Rows(j.id, j.spec, func(digest task.Digest) ([]byte, error) {
-		b, err := pages.ReadAll(ctx, digest, maxTableBytes)
-		return b, cmp.Or(err, m.spend(int64(len(b)), 0))
-	})
+	rows, err := table.Rows(j.id, j.spec, func(digest task.Digest) ([]byte, error) { return m.Page(ctx, j.spec, digest) })
 	for i := 0; err == nil && i < len(rows); i++ {
 		size := 0
 		for _, f := range rows[i].Parameters {

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
@@ -35,12 +34,20 @@ func FuzzDecodeRecord(f *testing.F) {
 	})
 }
 
+// ofTasks returns a sampler for a job that it cannot run.
+func ofTasks(n int64, c Config) *sampler {
+	spec := &task.JobSpec{Split: task.Split{Kind: task.SplitRange, Range: task.Range{To: n, Step: 1}}}
+	s := &sampler{job: New(nil, c).newJob(task.JobID{}, spec, nil)}
+	s.units.add(0, uint64(n), 1)
+	return s
+}
+
 func TestADrawFollowsFromTheStoredSeed(t *testing.T) {
-	spec := &task.JobSpec{Split: task.Split{Kind: task.SplitRange, Range: task.Range{To: 10_000, Step: 1}}}
-	draw := func(seed byte, round validation.Round) []uint64 {
-		j := New(nil, Config{}).newJob(task.JobID{}, spec, nil)
-		j.record.Seed = task.Digest{seed}
-		return (&sampler{job: j}).draw(round)
+	draw := func(seed byte, round validation.Round) []place {
+		s := ofTasks(10_000, Config{})
+		s.record.Seed = task.Digest{seed}
+		floor, _ := s.draw(round)
+		return floor
 	}
 	first := draw(1, 0)
 	if len(first) != 300 || !reflect.DeepEqual(first, draw(1, 0)) {
@@ -52,32 +59,26 @@ func TestADrawFollowsFromTheStoredSeed(t *testing.T) {
 }
 
 func TestSampleOptionsKeepAnExplicitBound(t *testing.T) {
-	spec := &task.JobSpec{Split: task.Split{Kind: task.SplitRange, Range: task.Range{To: 10_000, Step: 1}}, Check: task.Check{Bound: task.BoundScale / 1000}}
-	r := New(nil, Config{Sample: 5})
-	j := r.newJob(task.JobID{}, spec, nil)
-	j.strict = true
-	if got, want := r.size(j, 0, 0), validation.Round(0).SampleFor(10_000, spec.Check.Bound); got != want {
-		t.Errorf("the sample has %d tasks, want %d", got, want)
+	s := ofTasks(10_000, Config{Sample: 5})
+	s.strict, s.spec.Check.Bound = true, task.BoundScale/1000
+	want := validation.Round(0).SampleFor(10_000, s.spec.Check.Bound)
+	if floor, _ := s.size(0); floor != want {
+		t.Errorf("the sample has %d tasks, want %d", floor, want)
 	}
 }
 
-func TestABusyJobStillReportsWrongResults(t *testing.T) {
-	spec := &task.JobSpec{Split: task.Split{Kind: task.SplitRange, Range: task.Range{To: 10, Step: 1}}}
-	j := New(nil, Config{}).newJob(task.JobID{}, spec, nil)
-	wrong, replaced := task.Digest{1}, task.Digest{2}
-	*j.record.level(0) = levelRecord{Root: wrong, Wrong: []Mismatch{{Index: 7}}}
-	for name, c := range map[string]struct {
-		root    task.Digest
-		told    *protocol.Statement
-		refuted bool
-	}{
-		"only the record knows":  {wrong, nil, true},
-		"only the cluster knows": {replaced, &protocol.Statement{State: protocol.SampleRefuted}, true},
-		"they were replaced":     {replaced, &protocol.Statement{State: protocol.SampleCertified}, false},
-	} {
-		got := Report{j.foundSoFar(protocol.JobView{Sample: c.told, Levels: []protocol.LevelView{{Root: c.root}}})}
-		if got.Certified() || (got.Err() != nil) != c.refuted {
-			t.Errorf("%s: got %+v", name, got[0])
-		}
+func TestUnitsAreNumberedAcrossTasksOfDifferentSizes(t *testing.T) {
+	u := units{name: unitRequest}
+	for i, each := range []uint64{3, 3, 0, 1} {
+		u.add(uint64(i), 1, each)
+	}
+	u.add(7, 1, 2) // the tasks between have no result
+	var got []place
+	for i := range u.count {
+		got = append(got, u.at(i))
+	}
+	want := []place{{0, 0}, {0, 1}, {0, 2}, {1, 0}, {1, 1}, {1, 2}, {3, 0}, {7, 0}, {7, 1}}
+	if !reflect.DeepEqual(got, want) || u.size(place{1, whole}) != 3 || u.size(place{2, whole}) != 0 || u.size(place{5, whole}) != 0 {
+		t.Errorf("got %v", got)
 	}
 }

@@ -69,35 +69,28 @@ func TestASharedInputIsDownloadedOnce(t *testing.T) {
 	}
 }
 
-func TestAStreamCopiesOnlyTheInputsOfSampledJobs(t *testing.T) {
-	for _, undrawn := range []bool{false, true} {
-		for _, name := range []string{"XDG_CACHE_HOME", "XDG_DATA_HOME", "HOME", "LocalAppData"} {
-			t.Setenv(name, t.TempDir())
-		}
-		input, cells := []byte("a checkpoint"), publisher.CellReader{Dir: t.TempDir()}
-		if err := os.WriteFile(filepath.Join(cells.Dir, "file"), input, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		plan := &publisher.Plan{}
-		plan.Spec.Split = task.Split{Kind: task.SplitTable, Table: &task.Table{Columns: []task.Column{{Name: "start", Input: "start"}}}}
-		plan, err := plan.WithRows(t.Context(), [][]string{{"file"}}, cells)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, id := New(nil, Config{Stream: true}), task.JobID{1} // without an account, any download fails
-		r.Submitted(id, nil, false, plan.Blobs)
-		j := r.newJob(id, &plan.Spec, nil)
-		j.record.Undrawn = undrawn
-		index, err := j.read(t.Context(), plan.Spec.Split.Index())
-		if err == nil {
-			err = j.fetchPage(t.Context(), task.Digest(index))
-		}
-		if copied := fsutil.Exists(storePath(task.Sum(input))); err != nil || copied == undrawn {
-			t.Errorf("undrawn: %t, copied: %t, error: %v", undrawn, copied, err)
-		}
-		if _, err := j.read(t.Context(), task.Sum(input)); err != nil {
-			t.Errorf("a dispute cannot read the input: %v", err)
-		}
+func TestAStreamCopiesAnInputOnlyWhenItsTaskIsDrawn(t *testing.T) {
+	for _, name := range []string{"XDG_CACHE_HOME", "XDG_DATA_HOME", "HOME", "LocalAppData"} {
+		t.Setenv(name, t.TempDir())
+	}
+	input, cells := []byte("a checkpoint"), publisher.CellReader{Dir: t.TempDir()}
+	if err := os.WriteFile(filepath.Join(cells.Dir, "file"), input, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	plan := &publisher.Plan{}
+	plan.Spec.Split = task.Split{Kind: task.SplitTable, Table: &task.Table{Columns: []task.Column{{Name: "start", Input: "start"}}}}
+	plan, err := plan.WithRows(t.Context(), [][]string{{"file"}}, cells)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, id := New(nil, Config{}), task.JobID{1} // without an account, any download fails
+	r.Stream = &Stream{}
+	r.Submitted(id, nil, false, plan.Blobs)
+	if fsutil.Exists(storePath(task.Sum(input))) {
+		t.Error("the input was copied before any draw")
+	}
+	if _, err := r.newJob(id, &plan.Spec, nil).read(t.Context(), task.Sum(input)); err != nil {
+		t.Errorf("a drawn task cannot read the input: %v", err)
 	}
 }
 

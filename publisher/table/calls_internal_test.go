@@ -12,8 +12,10 @@ func FuzzSplitCalls(f *testing.F) {
 	f.Add("1\n# call 7: exit 0\n2\n# call 8: exit 3\n", uint16(0))
 	f.Add("1\n# call 8: exit 0\n2\n# call 7: exit 0\n", uint16(0))
 	f.Add("\n# call 7: exit 0\n\n# call 8: exit 0", uint16(135))
+	spec := &task.JobSpec{Split: task.Split{Kind: task.SplitRange, Range: task.Range{To: 9, Step: 1}}}
+	rows := []Row{{Spec: spec, Task: 7}, {Spec: spec, Task: 8}}
 	f.Fuzz(func(t *testing.T, printed string, exit uint16) {
-		calls, complete := splitCalls(Result{Exit: task.Exit(exit)}, []byte(printed), nil, 7, 2)
+		calls, complete := splitCalls(Result{Exit: task.Exit(exit)}, []byte(printed), nil, rows)
 		size := 0
 		for _, call := range calls {
 			if !complete && call.Exit == 0 || complete && (call.Exit.Trap() || exit == 0 && call.Exit != 0) {

@@ -21,6 +21,8 @@ type Results struct {
 	Reduced *Reduced
 	Missing string // why there is no table
 
+	Statement protocol.Statement
+
 	Tasks, Waiting, Failed int
 	Page, Pages            int // from 1
 	Columns                []Column

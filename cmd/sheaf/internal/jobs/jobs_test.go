@@ -49,7 +49,7 @@ func TestJobTexts(t *testing.T) {
 	progress := &protocol.Progress{Accepted: 85, Failed: 2, Wrong: 1}
 	show := func(j protocol.JobView) string {
 		var b bytes.Buffer
-		showJob(&app{Stdout: &b}, j, nil)
+		showJob(&app{Stdout: &b}, j, nil, protocol.Statement{})
 		return b.String()
 	}
 	told := func(f shortfall) string {
