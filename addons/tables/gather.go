@@ -179,8 +179,7 @@ func showGathered(say func(string, ...any), g publisher.Gathered) error {
 	}
 	say("Gathered:     %s, in %s", what, to)
 	if g.Provisional > 0 {
-		say("Not final:    the files of %s of a cancelled job; no sample certifies them, and no result root covers them.\n"+
-			"              Only the job's own check has accepted them, which may mean a single volunteer.", terminal.Plural(g.Provisional, "task"))
+		say("Not final:    the files of %s of a cancelled job; no result root covers them", terminal.Plural(g.Provisional, "task"))
 	}
 	if g.Omitted > 0 {
 		say("Not gathered: the files of %s that failed, or whose result is missing or not final yet", terminal.Plural(g.Omitted, "task"))

@@ -49,7 +49,8 @@ More help
 
 Every command takes --json, for scripts. Exit codes: 0 success, 1 failure,
 2 usage error, 3 a check found a problem, 4 cluster unreachable or without a
-leader, 5 some of the job's tasks exited with an error, 130 interrupted.
+leader, 5 some of the job's tasks exited with an error, 6 your results are not
+checked, 130 interrupted.
 `
 
 // wantsFirstHelp reports whether a command line names no command.

@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 // lie is a result that no task has.
 var lie = printing("no number\n")
 
-// fixture is a finished job whose tasks run in the real sandbox. Task i prints i+1.
+// fixture is a finished job whose tasks run in the real sandbox. Task i prints i+1 in the column sum.
 type fixture struct {
 	*sampler
 	t        *testing.T
@@ -61,7 +61,7 @@ func newFixture(t *testing.T, tasks int) *fixture {
 	for i := range plan.Spec.Count(0) {
 		o, err := f.runTask(t.Context(), 0, i, nil, 0)
 		f.check(err)
-		f.returned = append(f.returned, printing(string(o.Contents[0])))
+		f.returned = append(f.returned, resultWith(o.Outputs, o.Contents...))
 	}
 	f.order = f.drawn(0)
 	return f
@@ -69,8 +69,11 @@ func newFixture(t *testing.T, tasks int) *fixture {
 
 // printing returns the result of a task that has printed some text.
 func printing(text string) result {
-	files := task.OutputList{{Name: task.OutputStdout, Size: int64(len(text)), Digest: task.Sum([]byte(text))}}
-	open := func(ctx context.Context, _ int) (io.ReadCloser, error) { return fromMemory([]byte(text))(ctx) }
+	return resultWith(task.OutputList{{Name: task.OutputStdout, Size: int64(len(text)), Digest: task.Sum([]byte(text))}}, []byte(text))
+}
+
+func resultWith(files task.OutputList, contents ...[]byte) result {
+	open := func(ctx context.Context, k int) (io.ReadCloser, error) { return fromMemory(contents[k])(ctx) }
 	return result{Outcome: protocol.Outcome{Output: files.Digest()}, Files: files, open: open}
 }
 
@@ -164,7 +167,7 @@ func TestAMismatchAfterAnUnfinishedTaskStands(t *testing.T) {
 func TestTargetedChecksFindWhatTheDrawMisses(t *testing.T) {
 	voted := lie
 	voted.voted = true
-	for name, wrong := range map[string]result{"the largest": printing("1e9\n"), "the smallest": printing("-1\n"), "a vote": voted, "a result that was read": lie} {
+	for name, wrong := range map[string]result{"the largest": printing("sum=1e9\n"), "the smallest": printing("sum=-1\n"), "a vote": voted, "a result that was read": lie} {
 		f := newFixture(t, 40)
 		i := f.undrawn()[0]
 		f.returned[i] = wrong

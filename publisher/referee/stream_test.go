@@ -10,7 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-const ledgerLine = `{"format":1,"job":"01000000000000000000000000000000","statement":{"state":"certified","tasks":4,"sample":4,"wrong_at_most":0}}` + "\n"
+const ledgerLine = `{"format":1,"job":"aeaaaaaaaaaaaaaa","statement":{"state":"certified","tasks":4,"sample":4,"wrong_at_most":0}}` + "\n"
 
 func TestAStreamContinuesItsStatementAfterACrash(t *testing.T) {
 	dir := t.TempDir()
