@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -126,6 +127,25 @@ func TestHelpTextsNameCommands(t *testing.T) {
 	for _, heading := range regexp.MustCompile(`(?m)^== (.*)$`).FindAllStringSubmatch(helpTexts, -1) {
 		if found, err := kong.Trace(parser, strings.Fields(heading[1])); err != nil || found.Error != nil {
 			t.Errorf("there is no command %s", heading[1])
+		}
+	}
+}
+
+// A command that takes --sample hands over results. The Python package's tests try job stream.
+func TestEveryWayToResultsIsTried(t *testing.T) {
+	parser, err := newParser(&commands{}, new(bytes.Buffer), new(bytes.Buffer), func(int) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	script, err := os.ReadFile("testdata/script/sample_every_way.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, leaf := range parser.Model.Leaves(false) {
+		command, _, _ := strings.Cut(leaf.FullPath(), " <")
+		checks := slices.ContainsFunc(leaf.Flags, func(f *kong.Flag) bool { return slices.Contains(f.Envs, "SHEAF_SAMPLE") })
+		if checks && command != "sheaf job stream" && !bytes.Contains(script, []byte("\nexits 6 "+command+" ")) {
+			t.Errorf("sample_every_way.txt does not try %s", command)
 		}
 	}
 }

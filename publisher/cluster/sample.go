@@ -95,9 +95,9 @@ func (t JobTable) confirm(report referee.Report) (err error) {
 				tree.Add(task.Leaf(uint64(i), r.Exit, r.Output))
 			}
 		}
-		if tree.Size() > 0 {
-			err = cmp.Or(err, report.Confirm(j.View.Job, func(f referee.Finding) bool { return tree.Root() == f.Root && reflect.DeepEqual(j.Spec, f.Spec) }))
-		}
+		err = cmp.Or(err, report.Confirm(j.View.Job, func(f referee.Finding) bool {
+			return tree.Root() == f.Root && reflect.DeepEqual(j.Spec, f.Spec)
+		}))
 	}
 	return err
 }

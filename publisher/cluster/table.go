@@ -67,16 +67,12 @@ func (c *Client) ReadTable(ctx context.Context, id task.JobID, o TableOptions) (
 		}
 		attendance.end()
 	}
-	for tries := 1; ; tries++ {
-		report, err := c.CheckSweep(ctx, id, o.Reader)
-		if err == nil && (!o.Follow || t.confirm(report) != nil) { // the sample may have brought errata
-			t, err = c.readTable(ctx, id, o)
-		}
-		t.Table.Statement, t.Verdict = report.Statement, report.Err()
-		if err != nil || t.confirm(report) == nil || tries > 1 { // the first results may have come in between
-			return t, cmp.Or(err, t.confirm(report))
-		}
+	report, err := c.CheckSweep(ctx, id, o.Reader)
+	if err == nil && (!o.Follow || t.confirm(report) != nil) { // the sample may have brought errata
+		t, err = c.readTable(ctx, id, o)
 	}
+	t.Table.Statement, t.Verdict = report.Statement, report.Err()
+	return t, cmp.Or(err, t.confirm(report))
 }
 
 func (c *Client) readTable(ctx context.Context, id task.JobID, o TableOptions) (t JobTable, err error) {

@@ -50,7 +50,7 @@ func State(ctx context.Context, c Cluster, judge Judge, views ...protocol.JobVie
 	if all.Is(protocol.SampleCertified) && delivered.Is(protocol.SampleSpotChecked) { // a large source must not dilute that
 		all.State = delivered.State
 	}
-	if w.running && all.State != "" {
+	if w.running {
 		all = Sum(protocol.Statement{State: protocol.SamplePending, Why: "the chain is still running"}, all)
 	}
 	stale, err := w.stale(ctx, corrected)

@@ -148,7 +148,7 @@ func (c *check) awaitErrata(ctx context.Context, f Finding) (obstacle string) {
 func (c *check) checkJob(ctx context.Context, v protocol.JobView, on focus) (f Finding, _ error) {
 	f = Finding{Job: v.Job, single: v.Single, excluded: v.Progress != nil && v.Progress.Excluded > 0}
 	status := publisher.StatusOf(v)
-	if status.Done == 0 && !v.Refuted() {
+	if status.Done == 0 && status.State != publisher.Running && !v.Refuted() {
 		return f, nil
 	}
 	j, err := c.openJob(ctx, v)

@@ -21,7 +21,7 @@ func (l lasting) Error() string { return string(l) }
 
 var (
 	errOtherClass error = lasting("a result differs on this machine, but it came from another kind of CPU, which may be the cause. If small differences are expected, set a tolerance with compare in the job file")
-	errUnstable   error = lasting("its program is not deterministic: repeated or resumed runs on this machine gave different results. Find the cause with sheaf app check")
+	errUnstable   error = lasting("the program is not deterministic: repeated or resumed runs on this machine gave different results. Find the cause with sheaf app check")
 	errTooSlow    error = lasting("a task exceeds its limits on this machine. Try again on a faster one")
 
 	errOutOfTime = errors.New("the time ran out")

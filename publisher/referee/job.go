@@ -67,7 +67,7 @@ func (r *Referee) openJob(ctx context.Context, v protocol.JobView) (*job, error)
 }
 
 // errBusy means that another command holds a job's record, and has shown no sign of life for a while.
-var errBusy = errors.New("another command on this machine is sampling it, but seems to be suspended. Resume or end that command")
+var errBusy = errors.New("another command on this machine is sampling the job, but seems to be suspended. Resume or end that command")
 
 // takeRecord loads the job's record, and keeps other commands from changing it until close. It waits for a command that
 // is sampling the job. After errBusy, the record may only be read.

@@ -54,6 +54,9 @@ func (f *Finding) add(level uint8, x levelRecord) {
 		f.refute(x.Wrong)
 	case !x.matched():
 		f.State, f.Sample, f.WrongAtMost, f.Why = protocol.SampleUncertified, 0, f.Size(), x.Why
+		if x.Wanted == 0 {
+			f.Why = "this machine could not finish a sample: " + x.Why
+		}
 	case level > 0:
 		f.Unchecked -= x.Sample
 		f.Grade()
@@ -88,7 +91,7 @@ type Report struct {
 // job, or if same reports that the sample has met other results. Otherwise a coordinator could show right results to the
 // sample, and wrong ones to the user.
 func (r Report) Confirm(id task.JobID, same func(Finding) bool) error {
-	k := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Job == id && f.State != "" })
+	k := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Job == id })
 	if r.owed && r.Err() == nil && (k < 0 || r.Findings[k].sampledHere() && !same(r.Findings[k])) {
 		return fmt.Errorf("%w: job %s has changed since it was sampled; try again", publisher.ErrAnswer, id)
 	}

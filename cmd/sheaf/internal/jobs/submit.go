@@ -68,9 +68,10 @@ func (c *submitCommand) Run(a *app) error {
 	return nil
 }
 
-// gather applies --gather to a job that has ended, even if some of its tasks have failed.
+// gather applies --gather to a job that has ended, even if some of its tasks have failed or nobody has checked them.
 func (c *submitCommand) gather(a *app, id task.JobID, outcome error) error {
-	if c.Gather == "" || outcome != nil && cli.ExitCode(a.Context, outcome) != terminal.ExitTaskErrors {
+	usable := []int{terminal.ExitOK, terminal.ExitTaskErrors, terminal.ExitUnchecked}
+	if c.Gather == "" || !slices.Contains(usable, cli.ExitCode(a.Context, outcome)) {
 		return outcome
 	}
 	fetch := fetchCommand{Job: id.String(), GatherFlag: c.GatherFlag, ResultFlags: c.ResultFlags, place: c.place}
