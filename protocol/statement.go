@@ -134,7 +134,7 @@ func (s Statement) evidence() string {
 	}
 	all, some := "was recomputed, and all results match", "were recomputed and match"
 	if s.Proof {
-		all, some = "has passed the job's proof program", "have passed the job's proof program"
+		unit, all, some = "result", "has passed the job's proof program", "have passed the job's proof program"
 	}
 	if s.Sample == size {
 		return fmt.Sprintf("every %s%s %s", unit, jobs, all)

@@ -18,6 +18,7 @@ import (
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
 	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -111,7 +112,7 @@ func SweepToGather(ctx context.Context, s *cli.Session, j protocol.JobView) (tab
 }
 
 // Sweep gathers the rows from SweepToGather. One job has already been fetched into dir; Sweep downloads the others.
-func (g *Gatherer) Sweep(a *app, s *cli.Session, t table.Table, fetched task.JobID, dir, to string) {
+func (g *Gatherer) Sweep(a *app, s *cli.Session, t table.Table, checked referee.Report, fetched task.JobID, dir, to string) {
 	for _, warning := range t.Warnings() {
 		a.Warn("%s", warning)
 	}
@@ -124,7 +125,7 @@ func (g *Gatherer) Sweep(a *app, s *cli.Session, t table.Table, fetched task.Job
 			other := filepath.Join(temporary, id.String())
 			j, err := s.KeptJob(a.Context, id)
 			if err == nil {
-				_, err = s.Download(a.Context, j, other, publisher.FetchOptions{WithoutInputs: true}, nil)
+				_, err = s.DownloadChecked(a.Context, checked, j, other, publisher.FetchOptions{WithoutInputs: true}, nil)
 			}
 			return other, err
 		})

@@ -69,6 +69,9 @@ func (c *Client) DownloadChecked(ctx context.Context, report referee.Report, j p
 	}
 	if j.Chain == nil {
 		f, err := publisher.Fetch(ctx, from, j.Job, dir, options)
+		if err == nil && f.Manifest.Errata != nil {
+			err = report.ConfirmFolder(dir)
+		}
 		if err != nil {
 			return nil, err
 		}

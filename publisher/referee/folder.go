@@ -1,7 +1,9 @@
 package referee
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -21,7 +23,7 @@ func (r *Referee) CheckFolder(ctx context.Context, dir string) (report Report, _
 		if err != nil {
 			return report, err
 		}
-		if _, err := checkSpec(chain.Manifest.Chain, r.currentView(ctx, chain.Manifest.Chain).Salt, protocol.EncodeChain(chain.Chain)); err != nil {
+		if err := checkSpec(chain.Manifest.Chain, r.currentView(ctx, chain.Manifest.Chain).Salt, protocol.EncodeChain(chain.Chain)); err != nil {
 			return report, err
 		}
 		shared, err := chain.Inputs()
@@ -30,6 +32,11 @@ func (r *Referee) CheckFolder(ctx context.Context, dir string) (report Report, _
 		}
 		r.Offer(shared)
 		dirs = chain.JobDirs()
+		for _, step := range chain.Manifest.Steps {
+			if slices.ContainsFunc(step.Rounds, func(r publisher.ManifestRound) bool { return r.Marked }) {
+				report.State, report.Why = protocol.SampleRefuted, "some jobs have read a result that was corrected later"
+			}
+		}
 	}
 	var b budget
 	for k, dir := range dirs {
@@ -61,7 +68,7 @@ func (r *Referee) currentView(ctx context.Context, id task.JobID) (v protocol.Jo
 }
 
 // checkFetched samples one job's directory.
-func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder, b *budget) (f Finding, err error) {
+func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder, b *budget) (f Finding, _ error) {
 	m := folder.Manifest
 	f = Finding{Job: m.Job, Spec: folder.Spec, Statement: protocol.Unsampled(folder.Spec)}
 	if !m.Complete() {
@@ -69,7 +76,7 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder,
 		return f, nil
 	}
 	v := r.currentView(ctx, m.Job)
-	if f.SpecChecked, err = checkSpec(m.Job, v.Salt, protocol.EncodeSpec(folder.Spec)); err != nil {
+	if err := checkSpec(m.Job, v.Salt, protocol.EncodeSpec(folder.Spec)); err != nil {
 		return f, err
 	}
 	inputs, err := folder.Inputs()
@@ -104,4 +111,15 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder,
 		f.Why = "a referee has found wrong results among them. Fetch them again to get any corrections"
 	}
 	return f, nil
+}
+
+// ConfirmFolder is Confirm for a fetched job with errata, since its root does not cover those.
+func (r Report) ConfirmFolder(dir string) error {
+	folder, err := publisher.ReadJobFolder(dir)
+	if err != nil {
+		return err
+	}
+	var tree task.Tree
+	err = folder.EachResult(0, func(l *publisher.ResultLine, _ []publisher.Blob) { tree.Add(task.Leaf(l.Index, l.Exit, l.Output)) })
+	return cmp.Or(err, r.Confirm(folder.Manifest.Job, func(f Finding) bool { return f.Root == tree.Root() }))
 }

@@ -106,18 +106,17 @@ func (r *Referee) specOf(ctx context.Context, v protocol.JobView) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	_, err = checkSpec(v.Job, v.Salt, spec)
-	return spec, err
+	return spec, checkSpec(v.Job, v.Salt, spec)
 }
 
-// checkSpec compares a specification with a job's ID and with what this machine has submitted. It reports whether either
-// was possible: the IDs of older jobs, and those of a chain's rounds, do not cover their specifications.
-func checkSpec(id task.JobID, salt, spec []byte) (checked bool, err error) {
+// checkSpec compares a specification with a job's ID and with what this machine has submitted. The IDs of older jobs, and
+// those of a chain's rounds, do not cover their specifications.
+func checkSpec(id task.JobID, salt, spec []byte) error {
 	submitted, salted := loadRecord(id).Spec, len(salt) == len(id)
 	if salted && task.JobIDOf(task.JobID(salt), spec) != id || !submitted.IsZero() && submitted != task.Sum(spec) {
-		return false, fmt.Errorf("%w: this is not the specification that job %s was submitted with", publisher.ErrAnswer, id)
+		return fmt.Errorf("%w: this is not the specification that job %s was submitted with", publisher.ErrAnswer, id)
 	}
-	return salted || !submitted.IsZero(), nil
+	return nil
 }
 
 // age returns how long a job took, or has been running.

@@ -33,10 +33,9 @@ type Finding struct {
 	Mismatches []Mismatch `json:"mismatches,omitempty"`
 	Replaced   int        `json:"replaced,omitempty"` // wrong results that earlier samples found
 
-	Spec        *task.JobSpec   `json:"-"`
-	Root        task.Digest     `json:"-"` // of the results that the sample met, with errata applied
-	Roots       task.RoundRoots `json:"-"` // as released; set only by Check
-	SpecChecked bool            `json:"-"` // see checkSpec; set only by CheckFolder
+	Spec  *task.JobSpec   `json:"-"`
+	Root  task.Digest     `json:"-"` // of the results that the sample met, with errata applied
+	Roots task.RoundRoots `json:"-"` // as released; set only by Check
 
 	correctable bool     // the cluster can issue errata for the mismatches
 	single      uint64   // see protocol.JobView.Single

@@ -17,9 +17,6 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// RefutedText warns the reader of a directory; see publisher.Manifest.Refuted.
-const RefutedText = "These results are NOT certified: wrong results had been found, or a referee had stopped the job, before they were fetched. sheaf job show lists any corrections."
-
 // ResultFlags are the ServerFlags of a command that reads results, and checks the user's own with a sample.
 type ResultFlags struct {
 	Sample sampleSize `help:"How many tasks, calls or requests to recompute on this machine to check your job's results, or off. Default: 3 %, from 20 to 3,300." env:"SHEAF_SAMPLE" placeholder:"N"`

@@ -15,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
+	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -64,6 +65,39 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	if err != nil {
 		return err
 	}
+	var checked referee.Report
+	if sweep.Rows != nil {
+		checked, err = s.CheckSweep(a.Context, j.Job, table.Reader{})
+	} else {
+		checked, err = s.Check(a.Context, table.Reader{}, j)
+	}
+	if err != nil {
+		return err
+	}
+	f, err := c.download(a, s, checked, j, out)
+	verdict := checked.Err()
+	switch wrong := errors.Is(verdict, publisher.ErrWrongResults); {
+	case err != nil:
+		return err
+	case wrong && c.Sample >= 0 && c.Out != "":
+		return fmt.Errorf("%w. Any results are in %s", verdict, c.Out)
+	case wrong && c.Sample >= 0:
+		return verdict
+	}
+	var g tables.Gatherer
+	if sweep.Rows != nil {
+		g.Sweep(a, s, sweep, checked, j.Job, out, c.Gather)
+	} else if c.Gather != "" {
+		g.Fetched(a.Context, f, out, c.Gather, c.place)
+	}
+	report := c.report(j, f)
+	report.Gathered, report.Statement = g.Done, checked.Statement
+	c.show(a, s, j, f, report, sweep.Rows != nil)
+	return cmp.Or(g.Show(a.Say), verdict)
+}
+
+// download writes the results into out, with a progress bar.
+func (c *fetchCommand) download(a *app, s *cli.Session, checked referee.Report, j protocol.JobView, out string) (*publisher.FetchedChain, error) {
 	status, _ := a.StatusLine()
 	options := publisher.FetchOptions{OnlyReduced: c.OnlyReduced, WithoutInputs: c.NoInputs || c.OnlyReduced || c.Out == ""}
 	options.Progress = func(p publisher.Progress) {
@@ -74,23 +108,17 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 		}
 	}
 	jobDone, erase := a.Progress()
-	f, err := s.Download(a.Context, j, out, options, jobDone)
-	erase()
+	defer erase()
+	f, err := s.DownloadChecked(a.Context, checked, j, out, options, jobDone)
 	if publisher.CodeOf(err) == publisher.CodeUnavailable || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w; run the same command again to continue", err)
-	} else if f != nil && err != nil && c.Out != "" {
-		return fmt.Errorf("%w. Any results are in %s", err, c.Out)
-	} else if err != nil {
-		return err
+		err = fmt.Errorf("%w; run the same command again to continue", err)
 	}
-	var g tables.Gatherer
-	if sweep.Rows != nil {
-		g.Sweep(a, s, sweep, j.Job, out, c.Gather)
-	} else if c.Gather != "" {
-		g.Fetched(a.Context, f, out, c.Gather, c.place)
-	}
-	report, failures := c.report(j, f), shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}
-	report.Gathered = g.Done
+	return f, err
+}
+
+// show says what was fetched. wholeSweep is set if the other jobs of its sweep were gathered too.
+func (c *fetchCommand) show(a *app, s *cli.Session, j protocol.JobView, f *publisher.FetchedChain, report fetchReport, wholeSweep bool) {
+	failures := shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}
 	if c.Out == "" {
 		report.Result, report.Table, report.Verify = "", "", ""
 		a.Print(report)
@@ -99,10 +127,10 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 		} else {
 			showUnfinished(a, f)
 		}
-		if sweep.Rows == nil { // otherwise a retry may have replaced the failures
+		if !wholeSweep { // otherwise a retry may have replaced the failures
 			failures.tell(a, cli.ShowText(j.Job, s.Servers()))
 		}
-		return g.Show(a.Say)
+		return
 	}
 	a.Print(report)
 	what, dir, details := outputsText(f.Files, f.Reduced), c.Out, c.showJob
@@ -124,7 +152,6 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	} else {
 		a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
 	}
-	return g.Show(a.Say)
 }
 
 // lastJob returns the job that ends a chain.
@@ -159,6 +186,7 @@ type fetchReport struct {
 	Verify      string      `json:"verify_command,omitempty"`
 
 	MissingInputs []string             `json:"missing_inputs,omitempty"`
+	Statement     protocol.Statement   `json:"statement,omitzero"`
 	Gathered      []publisher.Gathered `json:"gathered,omitempty"`
 }
 
