@@ -23,7 +23,8 @@ const (
 // CertifiedPercent is the largest share of wrong results that a certificate may leave open.
 const CertifiedPercent = 15
 
-// Statement says what is known about some results, and about everything that they were computed from.
+// Statement says what is known about some results, and about everything that they were computed from. A manifest's
+// checksum covers its JSON, so fields may be added with omitempty, but never renamed or reordered.
 type Statement struct {
 	State       string  `json:"state"`
 	Tasks       uint64  `json:"tasks"`                    // of level 0
