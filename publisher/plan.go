@@ -401,9 +401,7 @@ const DefaultBound = task.BoundScale / 1000
 // is large enough to show their bound. Native programs keep their replicas, since their results are compared within one
 // class of machines. So do jobs with reuse, which take over only confirmed results.
 func cheapest(s *task.JobSpec) task.Check {
-	tasks := s.Count(0)
-	shown := validation.Round(0).SampleFor(tasks, DefaultBound) <= validation.FloorSample(tasks)
-	if s.Reuse || task.PlatformOf(s.Meter).Native() || tasks*DefaultBound < task.BoundScale || !shown {
+	if s.Reuse || task.PlatformOf(s.Meter).Native() || !validation.FloorShows(s.Count(0), DefaultBound) {
 		return s.Check
 	}
 	return task.Check{Replicate: 1, MaxAttempts: s.Check.MaxAttempts, Bound: DefaultBound}

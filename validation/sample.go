@@ -76,6 +76,11 @@ const (
 // FloorSample returns the part of the default sample that is finished however long it takes.
 func FloorSample(units uint64) uint64 { return min(mostSample, (units*SamplePercent+99)/100) }
 
+// FloorShows reports whether a bound allows some wrong result, and the floor of the first sample is enough to show it.
+func FloorShows(units uint64, bound uint32) bool {
+	return units*uint64(bound) >= task.BoundScale && Round(0).SampleFor(units, bound) <= FloorSample(units)
+}
+
 // DefaultSample returns the size of the first sample if the publisher has asked for nothing else.
 func DefaultSample(units uint64) uint64 { return min(units, max(LeastSample, FloorSample(units))) }
 
