@@ -26,9 +26,9 @@ type examination struct {
 	first   []task.Digest // those that they are compared with; nil: each is checked by itself
 }
 
-// examine begins the examination of results that came with proofs, or that a program compares, and concludes those that
-// have ended.
-func (s *Sweeper) examine(ctx context.Context) (bool, error) {
+// Examine begins the examination of results that came with proofs, that a program compares, or that may need errata, and
+// concludes those that have ended. It reports whether there was something to do.
+func (s *Sweeper) Examine(ctx context.Context) (bool, error) {
 	concluded, err := s.conclude(ctx)
 	revised, other := s.reviseNext(ctx)
 	err = errors.Join(err, other)

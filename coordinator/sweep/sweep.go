@@ -78,7 +78,7 @@ func (s *Sweeper) HeedCallers(c *dispatch.Dispatcher) { s.callers = c }
 // Run runs the loops until ctx ends, which it does when leadership does.
 func (s *Sweeper) Run(ctx context.Context) error {
 	sealer := &sealing{Sweeper: s}
-	err := pace.Together(ctx, s.follow(s.Round), s.follow(sealer.round), s.follow(s.examine), s.followClock, s.followChains, s.followSearches, s.followForgotten)
+	err := pace.Together(ctx, s.follow(s.Round), s.follow(sealer.round), s.follow(s.Examine), s.followClock, s.followChains, s.followSearches, s.followForgotten)
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}
