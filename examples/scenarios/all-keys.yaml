@@ -2,12 +2,17 @@
 # file does not name it. The one difference: a file without "groups" has honest hosts only.
 hosts: 10000
 tasks: 1000000
-epsilon: 0.001             # wrong results that are tolerated
+task_seconds: 100          # on average; it decides how much of a sample fits into its time budget
+epsilon: 0.001             # wrong results that are tolerated; without "check", naming it means check: bound
 seed: 1                    # the same file and seed give the same figures
-referee: full              # a machine beside the publisher's: full | none | {share: 0.0005} of all executions
+publisher: waits           # waits | absent: nobody referees the job, and the publisher samples its final results
+sample: default            # default | bound: large enough to show epsilon, as with check: bound | off
+publisher_cores: 4
+extreme_rows: 10           # of the job's table, which the publisher recomputes beside its draw
+referee: full              # a machine beside a waiting publisher's: full | none | {share: 0.0005} of all executions
 output_bits: 256           # 1: a yes/no answer, so all wrong answers are the same
 segments: 0                # 64: results carry saved states, so a referee runs 1/64 of a disputed task
-check: bound               # bound | {replicate: 2} | boinc
+check: default             # default: that of a job file which names none | bound | {replicate: 2} | boinc
 abandon_rate: 0            # share of assignments that are never returned; they expire
 audit_delay: 1             # results per host before the check of another's result is returned
 speed: uniform             # uniform: within 20 % of the mean | {heavy_tail: 5}: the exponent of a Pareto distribution
@@ -17,6 +22,7 @@ groups:
   - name: ring
     share: 0.10            # of all hosts
     cheat: 0.1             # share of its results that are wrong, among those that it targets
+    aims_at: none          # none | floor | full: instead, it spoils one task more than a sample of that size allows
     answers: common        # common: all its hosts give the same wrong answer | own
     targets: all           # all | {every: 10}: tasks whose hash is 0 modulo 10
     wake: 0                # honest for so many results | {between: [0, 100]}: drawn for each host

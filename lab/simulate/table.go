@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -141,7 +140,9 @@ func openSimLog(path string) (*simLog, error) {
 		if err := json.Unmarshal(line, &r); err != nil {
 			return nil, fmt.Errorf("%s, line %d: %w; remove the line to repeat that run", path, i+1, err)
 		}
-		l.runs[r.key()] = &r
+		if r.Statement.State != "" { // runs without one had another publisher
+			l.runs[r.key()] = &r
+		}
 	}
 	if l.File, err = os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644); err != nil {
 		return nil, err
@@ -181,15 +182,25 @@ func simFigures() []simFigure {
 		{"executions", func(r *trust.Result) float64 { return r.ExecutionsPerTask }, false},
 		{"released", func(r *trust.Result) float64 { return r.ReleasedShare }, true},
 		{"publisher", func(r *trust.Result) float64 { return r.PublisherShare }, false},
+		{"publisher per task", func(r *trust.Result) float64 { return r.PublisherWork }, false},
 		{"referee", func(r *trust.Result) float64 { return r.RefereeShare }, false},
 		{"honest penalized", func(r *trust.Result) float64 { return float64(r.HonestStruck) }, false},
 		{"liars penalized", func(r *trust.Result) float64 { return float64(r.LiarsStruck) }, true},
+		{"checked", func(r *trust.Result) float64 { return count(r.Statement.Checked()) }, true},
+		{"false", func(r *trust.Result) float64 { return count(r.False) }, false},
 		{"largest bound", func(r *trust.Result) float64 { return r.BoundMax }, false},
 		{"violations", func(r *trust.Result) float64 { return float64(r.BoundViolations) }, false},
 		{"finality lag", func(r *trust.Result) float64 { return r.FinalityLag }, false},
-		{"estimator bias", func(r *trust.Result) float64 { return r.EstimatorBias }, false},
 		{"seconds", func(r *trust.Result) float64 { return r.Seconds }, false},
 	}
+}
+
+// count is 1 for true, so that a column's mean is a share of the runs.
+func count(is bool) float64 {
+	if is {
+		return 1
+	}
+	return 0
 }
 
 // printSimTable prints a line for each scenario, as Markdown: of each figure the
@@ -217,7 +228,7 @@ func printSimTable(a *terminal.Terminal, plans []simPlan, log *simLog) error {
 			worst, sum := 0.0, 0.0
 			for j, p := range plans[i : i+n] {
 				v := f.of(log.runs[p.key].Result)
-				if sum += v; j == 0 || f.lowest && v < worst || !f.lowest && math.Abs(v) > math.Abs(worst) {
+				if sum += v; j == 0 || f.lowest && v < worst || !f.lowest && v > worst {
 					worst = v
 				}
 			}

@@ -27,7 +27,7 @@ type simTrustCommand struct {
 	Table    string `help:"Run every scenario (*.yaml, *.yml) in this directory and print a table. Finished runs are cached there in results.jsonl." type:"path" placeholder:"DIR"`
 	Seeds    int    `help:"With --table: number of runs per scenario, using consecutive seeds starting from the scenario's seed." default:"3"`
 	Parallel int    `help:"With --table: number of parallel runs. Allow one CPU per run." default:"2"`
-	Check    string `help:"Override the scenario's checking method: bound, boinc, or the number of hosts that compute each task." placeholder:"HOW"`
+	Check    string `help:"Override the scenario's checking method: default, bound, boinc, or the number of hosts that compute each task." placeholder:"HOW"`
 }
 
 // Help is printed below the flags.
@@ -41,9 +41,9 @@ with this in ring.yaml:
     groups:
       - {share: 0.10, cheat: 0.1, answers: common}
 
-Simulated hosts compute a job in virtual time. The coordinator's real code assigns tasks, and judges and releases results; the publisher waits, and samples enough tasks for the bound. The same scenario and seed give the same figures, apart from the run time.
+Simulated hosts compute a job in virtual time. The coordinator's real code assigns tasks, and judges, releases and corrects results. The publisher waits for the job, or with "publisher: absent" fetches it afterwards, and draws the same sample as a real one. The same scenario and seed give the same figures, apart from the run time.
 
-By default, a scenario has 10,000 honest hosts, a million tasks, and a bound of one wrong result in a thousand. docs/build/laboratory.md describes the scenario format and the model.`
+By default, a scenario has 10,000 honest hosts, a million tasks, and the default check and sample of a real job. docs/build/laboratory.md describes the scenario format and the model.`
 }
 
 // Run runs one scenario, or a folder of them.
@@ -90,12 +90,12 @@ func (c *simTrustCommand) load(ctx context.Context, path string) (*trust.Scenari
 	}
 	switch n, err := strconv.Atoi(c.Check); {
 	case c.Check == "":
-	case c.Check == string(trust.Bound), c.Check == string(trust.Boinc):
+	case c.Check == string(trust.DefaultCheck), c.Check == string(trust.Bound), c.Check == string(trust.Boinc):
 		s.Check = trust.Check{Kind: trust.CheckKind(c.Check)}
 	case err == nil && n >= 1 && n <= task.MaxReplicate:
 		s.Check = trust.Check{Kind: trust.Replicated, Replicate: n}
 	default:
-		return nil, task.Digest{}, terminal.Usagef("--check %q: want bound, boinc, or a number from 1 to %d", c.Check, task.MaxReplicate)
+		return nil, task.Digest{}, terminal.Usagef("--check %q: want default, bound, boinc, or a number from 1 to %d", c.Check, task.MaxReplicate)
 	}
 	return s, task.Sum(b), nil
 }
@@ -124,16 +124,21 @@ func simulate(ctx context.Context, s *trust.Scenario, progress func(done, all ui
 // reportSim prints what became of a scenario for people.
 func reportSim(a *terminal.Terminal, r *trust.Result) {
 	percent := func(v float64) string { return strconv.FormatFloat(100*v, 'g', 3, 64) + " %" }
-	certified := "no"
-	if r.Certified {
-		certified = "at most " + percent(r.BoundMax) + " wrong"
+	bound, isFalse := "none", "no"
+	if r.Statement.Checked() {
+		bound = percent(r.BoundMax)
+	}
+	if r.False {
+		isFalse = "yes"
 	}
 	rows := [][]string{
-		{"certified by the publisher's sample", certified, terminal.Plural(r.Samples, "sample")},
+		{"the publisher's statement", r.Statement.State, terminal.Plural(r.Samples, "sample")},
+		{"its bound on wrong results", bound, fmt.Sprintf("%d drawn, %d targeted", r.Statement.Sample, r.Statement.Targeted)},
+		{"the statement is false", isFalse, fmt.Sprintf("%d wrong, %d corrected by errata", r.Wrong, r.Errata)},
 		{"released results that are wrong", percent(r.AcceptedWrongRate), "tolerated " + percent(r.Epsilon)},
 		{"executions per released result", fmt.Sprintf("%.3f", r.ExecutionsPerTask), fmt.Sprintf("%d by hosts", r.Executions)},
 		{"tasks released", percent(r.ReleasedShare), fmt.Sprintf("%d failed", r.Failed)},
-		{"executions done by the publisher", percent(r.PublisherShare), ""},
+		{"executions done by the publisher", percent(r.PublisherShare), percent(r.PublisherWork) + " of the tasks"},
 		{"executions done by the referee", percent(r.RefereeShare), ""},
 		{"honest hosts penalized", strconv.Itoa(r.HonestStruck), ""},
 		{"liars penalized", strconv.Itoa(r.LiarsStruck), fmt.Sprintf("of %d identities that returned a wrong result", r.Liars)},
@@ -142,8 +147,8 @@ func reportSim(a *terminal.Terminal, r *trust.Result) {
 		{"engine faults detected", strconv.Itoa(r.EngineFaults), ""},
 	}
 	a.Table([]string{fmt.Sprintf("%d hosts, %d tasks, check %s, seed %d", r.Hosts, r.Tasks, r.Check, r.Seed), "", ""}, rows)
-	if r.Samples > int(validation.LastRound) && !r.Certified {
-		a.Say("The publisher stopped the job, because every sample contained wrong results.")
+	if r.Samples > int(validation.LastRound) && !r.Statement.Checked() {
+		a.Say("The publisher gave up, because every sample contained wrong results.")
 	} else if r.ReleasedShare < 1 && r.Failed == 0 {
 		a.Say("The job did not finish: no eligible hosts were available for the remaining tasks.")
 	}

@@ -69,25 +69,35 @@ func (w *World) compute(m *machine) uint64 {
 	if g.OtherEngine {
 		return w.engineValue(g, i)
 	}
-	if m.results < m.wake || g.Every > 1 && hash(targetSalt, i)%uint64(g.Every) != 0 {
-		return 0
-	}
-	share := g.Cheat
-	if g.Drift.Every > 0 {
-		if share = g.Drift.High; int(m.results)/g.Drift.Every%2 == 1 {
-			share = g.Drift.Low
-		}
-	}
-	if g.Common && virtual.Unit(hash(g.salt, i)) >= share || !g.Common && !w.random.chance(share) {
-		return 0
-	}
-	if g.ReadsStrata && !w.server.careless(m.host) {
+	if m.results < m.wake || !w.tempted(g, m) || g.ReadsStrata && !w.server.careless(m.host) {
 		return 0
 	}
 	if g.Common {
 		return w.commonAnswer(g, i)
 	}
 	return w.among(w.random.next())
+}
+
+// tempted reports whether a machine's task is one that its group gets wrong.
+func (w *World) tempted(g *group, m *machine) bool {
+	i := m.given.task
+	if g.Aim != "" {
+		return w.server.aimedAt(g.Aim, i)
+	}
+	if g.Every > 1 && hash(targetSalt, i)%uint64(g.Every) != 0 {
+		return false
+	}
+	share := g.Cheat
+	if g.Drift.Every > 0 {
+		share = g.Drift.High
+		if int(m.results)/g.Drift.Every%2 == 1 {
+			share = g.Drift.Low
+		}
+	}
+	if g.Common {
+		return virtual.Unit(hash(g.salt, i)) < share
+	}
+	return w.random.chance(share)
 }
 
 // engineValue is what comes out on a group's kind of processor: everybody who has such a

@@ -13,7 +13,7 @@ import (
 func small(replicate int, groups ...Group) Scenario {
 	s := Default()
 	s.Hosts, s.Tasks, s.Check, s.Groups = 50, 2000, Check{Kind: Replicated, Replicate: replicate}, groups
-	s.Referee, s.Unattended = 0, true
+	s.Referee, s.Publisher.Sample = 0, NoSample
 	return s
 }
 

@@ -298,4 +298,7 @@ func (*boinc) barred(task.HostID) bool { return false }
 func (b *boinc) careless(host task.HostID) bool { return b.hosts[host] >= trustedFrom }
 
 // judge has nothing to add: a number that falls to zero is no strike.
+// aimedAt is true of every task, since no sample limits the lies.
+func (*boinc) aimedAt(Aim, uint64) bool { return true }
+
 func (*boinc) judge(*Result) {}

@@ -60,6 +60,7 @@ func barelyWrongJob(seed uint64) Scenario {
 	r := rand.New(rand.NewPCG(seed, 8))
 	s, g := Default(), defaultGroup()
 	s.Seed, s.Hosts, s.Tasks, s.Epsilon, s.Referee = seed, 10+r.IntN(20), 500, 0.05, float64(r.IntN(2))
+	s.Check.Kind = Bound
 	g.Share = min(1, 0.5+r.Float64())
 	g.Cheat = (1 + r.Float64()/4) * s.Epsilon / g.Share
 	if seed%20 == 0 {
@@ -88,7 +89,8 @@ func TestThePublishersSample(t *testing.T) {
 		for _, check := range []CheckKind{Bound, Replicated} {
 			for _, referee := range []float64{0, 0.001, 1} {
 				s := k.s
-				s.Check.Kind, s.Referee, s.Unattended, s.Segments = check, referee, false, 8
+				s.Check.Kind, s.Referee, s.Publisher.Sample, s.Segments = check, referee, BoundSample, 8
+				s.TaskSeconds = 0.001 // so that every mismatch is reported; see TestLongTasksLimitWhatASampleReports
 				if !k.certified {
 					s.Tasks = 100 // liars with new accounts can have each task computed dozens of times
 				}
@@ -105,7 +107,7 @@ func TestThePublishersSample(t *testing.T) {
 func TestNothingWaitsForAVolunteer(t *testing.T) {
 	for _, leaving := range []Leaving{{Results: 3, Share: 1}, {Results: 30, Share: 1}, {Results: 5, Share: 0.9, ForGood: true}} {
 		s := small(1)
-		s.Check.Kind, s.Unattended, s.Honest = Bound, false, leaving
+		s.Check.Kind, s.Publisher.Sample, s.Honest = Bound, DefaultSample, leaving
 		if _, r := run(t, s); !r.Certified || r.ReleasedShare != 1 || leaving.ForGood != (r.Identities == s.Hosts) {
 			t.Errorf("%+v: %+v", leaving, *r)
 		}
@@ -116,7 +118,7 @@ func TestNothingWaitsForAVolunteer(t *testing.T) {
 func anyJob(seed uint64) Scenario {
 	r := rand.New(rand.NewPCG(seed, 7))
 	s := Default()
-	s.Seed = seed
+	s.Seed, s.Check.Kind = seed, Bound
 	s.Hosts = 5 + int(math.Exp(r.Float64()*math.Log(300)))
 	s.Tasks = int(math.Exp(r.Float64() * math.Log(20_000)))
 	s.Epsilon = math.Pow(10, -1-2*r.Float64())

@@ -10,7 +10,9 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/lab/virtual"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
 )
 
 // cluster is the real coordinator, with the job and what the harness sees of it.
@@ -22,7 +24,8 @@ type cluster struct {
 	draw      func(uint64) uint64
 	job       task.JobNumber
 	nextTick  moment
-	publisher publisher
+	publisher owner
+	corrected uint64   // errata that the tally has
 	referee   *referee // nil if the scenario has none
 	faults    int      // of engines
 
@@ -45,8 +48,8 @@ func newCluster(w *World) (*cluster, error) {
 	c := &cluster{Cluster: node, world: w, overlay: schedule.NewOverlay(), draw: w.random.below}
 	c.view = dispatch.View{State: c.State}
 	w.people = append(w.people, identity{group: honest}) // no host has number 0
-	c.publisher = publisher{key: c.Key(), computed: map[uint64]bool{}}
-	spec := c.spec()
+	spec, p := c.spec(), w.scenario.Publisher
+	c.publisher = owner{Publisher: p, key: c.Key(), computed: map[uint64]bool{}, ended: p.Sample == NoSample}
 	commands := []state.Command{&state.InitCluster{ID: task.ClusterID{1}, Secret: binary.AppendUvarint(nil, w.scenario.Seed), Operator: c.publisher.key, Anyone: true}}
 	for version := uint16(2); version <= state.Newest; version++ {
 		commands = append(commands, &state.RaiseVersion{Version: version})
@@ -67,8 +70,16 @@ func newCluster(w *World) (*cluster, error) {
 	return c, nil
 }
 
-// bound returns the scenario's epsilon in parts of task.BoundScale.
-func (c *cluster) bound() uint32 { return uint32(c.world.scenario.Epsilon*task.BoundScale + 0.5) }
+// stage returns the job's only stage.
+func (c *cluster) stage() task.StageID { return c.State.CurrentStage(c.job) }
+
+// origin returns which of the job's tasks a stage's task computes. The other stages are examinations for errata.
+func (c *cluster) origin(stage task.StageID, k uint64) uint64 {
+	if j, _ := c.State.Job(c.State.JobOf(stage)); j.Of != 0 {
+		return j.Exams[k].Index
+	}
+	return k
+}
 
 // commonArch is the architecture of every machine whose engine works.
 const commonArch = "amd64"
@@ -76,24 +87,35 @@ const commonArch = "amd64"
 // The work that each result says it took: work counts are of no interest here.
 const resultWork = 5_000_000
 
+// defaultAttempts is max_attempts in a job file that names no check.
+const defaultAttempts = 16
+
+// check returns how the volunteers check each other.
+func (s *Scenario) check() task.Check {
+	switch {
+	case s.Check.Kind == Replicated:
+		return task.Check{Replicate: uint8(s.Check.Replicate), MaxAttempts: task.MaxAttempts}
+	case s.Check.Kind == Bound:
+		return task.Check{Replicate: 1, MaxAttempts: task.MaxAttempts, Bound: s.bound()}
+	case validation.FloorShows(uint64(s.Tasks), publisher.DefaultBound):
+		return task.Check{Replicate: 1, MaxAttempts: defaultAttempts, Bound: publisher.DefaultBound}
+	}
+	return task.Check{Replicate: 2, MaxAttempts: defaultAttempts}
+}
+
 func (c *cluster) spec() *task.JobSpec {
 	s := c.world.scenario
-	check := task.Check{Replicate: uint8(s.Check.Replicate), MaxAttempts: task.MaxAttempts}
-	if s.Check.Kind == Bound {
-		check.Replicate, check.Bound = 1, c.bound()
-	}
 	return &task.JobSpec{
-		Name: "sim", Program: task.Sum([]byte("sim")), Meter: 1, Args: []string{"{from}"}, Check: check, Seed: s.Seed,
+		Name: "sim", Program: task.Sum([]byte("sim")), Meter: 1, Args: []string{"{from}"}, Check: s.check(), Seed: s.Seed,
 		Split:  task.Split{Kind: task.SplitRange, Range: task.Range{From: 0, To: int64(s.Tasks), Step: 1}},
 		Limits: task.Limits{Work: 2 * resultWork, Memory: task.WasmPage, Output: 1 << 10, Wall: c.world.deadline(), Deadline: c.world.deadline()},
 	}
 }
 
-// done reports whether everything is released and sealed.
+// done reports whether everything is released, sealed and sampled.
 func (c *cluster) done() bool {
-	j, _ := c.State.Job(c.job)
 	_, _, sealable := c.State.NextSealable(0, 0)
-	return j.State != state.JobRunning && !sealable
+	return !c.running() && !sealable && c.publisher.ended
 }
 
 // enrol makes a machine known with a key and an account of its own.
@@ -162,7 +184,7 @@ func (c *cluster) exchange(m *machine, back *answer, wants bool) (given bool, er
 		return false, nil
 	}
 	t, _ := c.State.Task(picks[0].Stage, picks[0].Index)
-	m.given = assignment{id: r.Answer.Attempts[0], task: picks[0].Index, checks: t.Reported > 0}
+	m.given = assignment{id: r.Answer.Attempts[0], task: c.origin(picks[0].Stage, picks[0].Index), checks: t.Reported > 0}
 	return true, nil
 }
 
@@ -195,11 +217,15 @@ func (c *cluster) lead(ctx context.Context) error {
 		if busy, err = c.Sweeper.Round(ctx); err != nil {
 			return err
 		}
-		if !busy {
+		if !busy && !c.running() {
+			busy, err = c.Sweeper.Examine(ctx)
+			c.noteErrata()
+		}
+		if !busy && err == nil {
 			busy, err = c.settleDisputes()
 		}
 		if !busy && err == nil {
-			busy, err = c.publish()
+			busy, err = c.publish(ctx)
 		}
 		if err != nil {
 			return err
@@ -216,7 +242,7 @@ func (c *cluster) lead(ctx context.Context) error {
 		if err := c.seal(ctx, stage, chunk); err != nil {
 			return err
 		}
-		released = true
+		released = released || stage == c.stage()
 	}
 	if released { // chunks that were released together keep the bound together
 		c.world.tally.releasedSome(c.world.scenario.Epsilon)

@@ -25,7 +25,7 @@ func Parse(b []byte) (*Scenario, error) {
 
 func (r *reader) scenario(n *yaml.Node, s *Scenario) {
 	k := r.Keys("", n, "hosts", "tasks", "epsilon", "seed", "referee", "output_bits", "segments", "check", "abandon_rate", "audit_delay",
-		"speed", "honest", "groups")
+		"speed", "honest", "groups", "publisher", "sample", "publisher_cores", "extreme_rows", "task_seconds")
 	r.Whole("hosts", k["hosts"], &s.Hosts, 1, maxHosts)
 	r.Whole("tasks", k["tasks"], &s.Tasks, 1, maxTasks)
 	r.Number("epsilon", k["epsilon"], &s.Epsilon, float64(task.MinBound)/task.BoundScale, float64(task.MaxBound)/task.BoundScale)
@@ -39,8 +39,11 @@ func (r *reader) scenario(n *yaml.Node, s *Scenario) {
 	if v := k["referee"]; v != nil {
 		r.referee(v, s)
 	}
+	r.publisher(k, s)
 	if v := k["check"]; v != nil {
 		r.check(v, s)
+	} else if k["epsilon"] != nil { // as in a job file that names a bound
+		s.Check.Kind = Bound
 	}
 	if v := k["speed"]; v != nil && !yamlfile.Is(v, "uniform") {
 		if v.Kind != yaml.MappingNode {
@@ -82,17 +85,36 @@ func (r *reader) referee(n *yaml.Node, s *Scenario) {
 	}
 }
 
+func (r *reader) publisher(k map[string]*yaml.Node, s *Scenario) {
+	p := &s.Publisher
+	r.either("publisher", k["publisher"], &p.Absent, "absent", "waits")
+	r.Whole("publisher_cores", k["publisher_cores"], &p.Cores, 1, 4096)
+	r.Whole("extreme_rows", k["extreme_rows"], &p.ExtremeRows, 0, 2000)
+	r.Number("task_seconds", k["task_seconds"], &s.TaskSeconds, 0.001, 1e6)
+	switch v := k["sample"]; {
+	case v == nil:
+	case yamlfile.Is(v, string(DefaultSample)), yamlfile.Is(v, string(BoundSample)), yamlfile.Is(v, string(NoSample)):
+		p.Sample = SampleKind(v.Value)
+	default:
+		r.Wrong("sample", v, "default, bound or off")
+	}
+	if p.Absent && k["referee"] != nil && s.Referee > 0 {
+		r.Fail(k["referee"], "referee: nobody referees a job whose publisher is absent; remove this key")
+	}
+	if p.Absent {
+		s.Referee = 0
+	}
+}
+
 func (r *reader) check(n *yaml.Node, s *Scenario) {
 	switch {
-	case yamlfile.Is(n, string(Bound)):
-		s.Check = Check{Kind: Bound}
-	case yamlfile.Is(n, string(Boinc)):
-		s.Check = Check{Kind: Boinc}
+	case yamlfile.Is(n, string(DefaultCheck)), yamlfile.Is(n, string(Bound)), yamlfile.Is(n, string(Boinc)):
+		s.Check = Check{Kind: CheckKind(n.Value)}
 	case n.Kind == yaml.MappingNode:
 		s.Check = Check{Kind: Replicated, Replicate: 2}
 		r.Whole("check.replicate", r.Part("check", n, "replicate"), &s.Check.Replicate, 1, task.MaxReplicate)
 	default:
-		r.Wrong("check", n, "bound, boinc or {replicate: 2}")
+		r.Wrong("check", n, "default, bound, boinc or {replicate: 2}")
 	}
 }
 
@@ -122,7 +144,7 @@ func (r *reader) honest(n *yaml.Node, s *Scenario) {
 func (r *reader) group(path string, n *yaml.Node) Group {
 	g := defaultGroup()
 	k := r.Keys(path, n, "name", "share", "cheat", "answers", "targets", "wake", "lifetime", "joins", "leaves", "fastest", "networks", "drift",
-		"returns_only_mates", "reads_strata", "instant", "engine")
+		"returns_only_mates", "reads_strata", "instant", "engine", "aims_at")
 	path += "."
 	if v := k["name"]; v != nil {
 		const want = "a word of at most 60 bytes, such as ring"
@@ -166,6 +188,13 @@ func (r *reader) behaviour(path string, k map[string]*yaml.Node, g *Group) {
 		} else {
 			r.Whole(path+"targets.every", r.Part(path+"targets", v, "every"), &g.Every, 1, maxTasks)
 		}
+	}
+	switch v := k["aims_at"]; {
+	case v == nil, yamlfile.Is(v, "none"):
+	case yamlfile.Is(v, string(AimAtFloor)), yamlfile.Is(v, string(AimAtFull)):
+		g.Aim = Aim(v.Value)
+	default:
+		r.Wrong(path+"aims_at", v, "none, floor or full")
 	}
 	if v := k["networks"]; v != nil && !yamlfile.Is(v, "many") {
 		if n := r.Integer(path+"networks", v, big.NewInt(1), big.NewInt(maxHosts), "many, or a number of networks"); n != nil {

@@ -23,6 +23,10 @@ abandon_rate: 0.1
 audit_delay: 2.5
 speed: {heavy_tail: 5}
 honest: {results: 8, share: 0.7}
+sample: bound
+publisher_cores: 16
+extreme_rows: 2
+task_seconds: 0.5
 groups:
   - name: everything
     share: 0.2
@@ -39,6 +43,7 @@ groups:
     returns_only_mates: true
     reads_strata: true
     engine: other
+    aims_at: floor
   - {wake: 60, lifetime: {results: 5}}
 `
 
@@ -50,12 +55,18 @@ func TestParse(t *testing.T) {
 	honest.Honest = trust.Leaving{Results: 8, Share: 0.7}
 	grouped := trust.Default()
 	grouped.Groups = []trust.Group{plain}
+	bounded := trust.Default()
+	bounded.Epsilon, bounded.Check.Kind = 0.01, trust.Bound
+	absent := trust.Default()
+	absent.Publisher.Absent, absent.Referee = true, 0
 	all := trust.Scenario{
 		Hosts: 1000, Tasks: 100_000, Epsilon: 0.01, Seed: 7, Referee: 0.0005, OutputBits: 1, Segments: 64,
 		Check: trust.Check{Kind: trust.Replicated, Replicate: 3}, Abandon: 0.1, AuditDelay: 2.5, HeavyTail: 5, Honest: honest.Honest,
+		Publisher: trust.Publisher{Sample: trust.BoundSample, Cores: 16, ExtremeRows: 2}, TaskSeconds: 0.5,
 		Groups: []trust.Group{{
 			Name: "everything", Share: 0.2, Cheat: 0.5, Every: 10, Wake: [2]int{10, 100}, Lifetime: trust.Lifetime{Mean: 12}, Joins: 0.25, Leaves: 0.75,
 			Fastest: true, Networks: 3, Drift: trust.Drift{High: 0.05, Low: 0.01, Every: 50}, ReturnsOnlyMates: true, ReadsStrata: true, OtherEngine: true,
+			Aim: trust.AimAtFloor,
 		}, later},
 	}
 	for _, k := range []struct {
@@ -64,13 +75,15 @@ func TestParse(t *testing.T) {
 	}{
 		{"hosts: 10000\ntasks: 1000000", trust.Default()},
 		{
-			`{referee: full, output_bits: 256, segments: 0, check: bound, abandon_rate: 0, audit_delay: 1, speed: uniform, honest: {lifetime: none}, groups: []}`,
+			`{referee: full, output_bits: 256, segments: 0, check: default, abandon_rate: 0, audit_delay: 1, speed: uniform, honest: {lifetime: none}, groups: []}`,
 			trust.Default(),
 		},
 		{"honest: none", trust.Default()},
 		{"honest: {lifetime: {results: 8, share: 0.7}}", honest},
 		{"groups: [{}]", grouped},
 		{"groups: [{name: ring, answers: common, targets: all, wake: 0, lifetime: none, fastest: false, networks: many, drift: none, engine: same}]", grouped},
+		{"epsilon: 0.01", bounded},
+		{"publisher: absent", absent},
 		{whole, all},
 	} {
 		got, err := trust.Parse([]byte(k.text))
@@ -97,7 +110,11 @@ func TestParseMistakes(t *testing.T) {
 		"referee: {}":                          `referee: share is missing`,
 		"check: {replicate: 0}":                `check.replicate: 0 is out of range; expected 1 to 15`,
 		"check: {replicat: 2}":                 `"check.replicat" is not a known key; did you mean "replicate"?`,
-		"check: twice":                         `expected bound, boinc or {replicate: 2}`,
+		"check: twice":                         `expected default, bound, boinc or {replicate: 2}`,
+		"publisher: asleep":                    `expected absent or waits`,
+		"{publisher: absent, referee: full}":   `nobody referees a job whose publisher is absent`,
+		"sample: large":                        `expected default, bound or off`,
+		"groups: [{aims_at: all}]":             `expected none, floor or full`,
 		"speed: fast":                          `expected uniform or {heavy_tail: 5}`,
 		"speed: {heavy_tail: 1}":               `expected a number from 1.2`,
 		"honest: [1]":                          `honest: found a list, expected none or {results: 8, share: 0.7}`,
@@ -135,6 +152,7 @@ func TestParseMistakes(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(whole))
 	f.Add([]byte("groups: [{}]"))
+	f.Add([]byte("publisher: absent\ngroups: [{share: 1, aims_at: full, lifetime: {results: 3}}]"))
 	f.Add([]byte("referee: none\ncheck: boinc"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := trust.Parse(b)

@@ -81,7 +81,7 @@ func (c *cluster) refereed() float64 {
 
 // settleDisputes has the referee run one disputed task, and reports whether it did.
 func (c *cluster) settleDisputes() (busy bool, err error) {
-	r, share, stage := c.referee, c.world.scenario.Referee, c.State.CurrentStage(c.job)
+	r, share, stage := c.referee, c.world.scenario.Referee, c.stage()
 	if r == nil {
 		return false, nil
 	}

@@ -3,28 +3,31 @@ package trust
 import (
 	"math"
 
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // Result is what became of a scenario. Rates and shares are of 1.
 type Result struct {
-	AcceptedWrongRate float64 `json:"accepted_wrong_rate"` // of released results
+	AcceptedWrongRate float64 `json:"accepted_wrong_rate"` // of released results, with errata applied
 	ExecutionsPerTask float64 `json:"executions_per_task"` // all executions, the referee's and the publisher's too, per released result
 	ReleasedShare     float64 `json:"released_share"`      // of all tasks
 	RefereeShare      float64 `json:"referee_share"`       // of all executions
 	HonestStruck      int     `json:"honest_struck"`       // hosts whose results were all right
 	LiarsStruck       int     `json:"liars_struck"`        // hosts that returned a wrong one, but for those of an erring engine
-	BoundMax          float64 `json:"bound_max"`           // the share of wrong results that the sample allows, if it certified the job
+	BoundMax          float64 `json:"bound_max"`           // the share of wrong results that the statement allows, if a sample has matched
 	BoundViolations   uint64  `json:"bound_violations"`    // releases after which more than epsilon of all that was released was wrong
 	FinalityLag       float64 `json:"finality_lag"`        // results per host between a task's first result and its release, mean
-	EstimatorBias     float64 `json:"estimator_bias"`      // by how much the sample's estimate of the share of wrong results was too high
 	EngineFaults      int     `json:"engine_faults"`       // results of an erring engine, found and computed elsewhere
 	EnginesStruck     int     `json:"engines_struck"`
 
-	Certified      bool    `json:"certified"`       // a sample without a mismatch has shown the bound
-	Samples        int     `json:"samples"`         // how many the publisher compared
-	Sample         uint64  `json:"sample"`          // tasks in the one that certified the job
-	PublisherShare float64 `json:"publisher_share"` // of all executions
+	Statement      protocol.Statement `json:"statement"`       // what the publisher is told
+	False          bool               `json:"false_statement"` // more results are wrong or missing than it allows
+	Certified      bool               `json:"certified"`       // its state
+	Samples        int                `json:"samples"`         // how many the publisher compared
+	Errata         uint64             `json:"errata"`          // final results that were corrected
+	PublisherShare float64            `json:"publisher_share"` // of all executions
+	PublisherWork  float64            `json:"publisher_work"`  // its executions, as a share of the job's tasks
 
 	Check      string  `json:"check"`
 	Seed       uint64  `json:"seed"`
@@ -58,7 +61,12 @@ func (w *World) result() *Result {
 			r.Liars++
 		}
 	}
+	r.Statement = protocol.Statement{State: protocol.SampleUncertified, Tasks: uint64(s.Tasks), WrongAtMost: uint64(s.Tasks)}
 	w.server.judge(r)
+	if r.Statement.Checked() {
+		r.Certified, r.False = r.Statement.Is(protocol.SampleCertified), t.wrong+t.failed > r.Statement.WrongAtMost
+		r.BoundMax = ratio(float64(r.Statement.WrongAtMost), float64(s.Tasks))
+	}
 	return r
 }
 

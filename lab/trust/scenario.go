@@ -1,6 +1,10 @@
 package trust
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/sheafgrid/sheaf/task"
+)
 
 // Scenario is a fleet, a job, and who attacks it.
 type Scenario struct {
@@ -17,8 +21,31 @@ type Scenario struct {
 	HeavyTail  float64 // exponent of the hosts' speeds (paces); 0: all are about as fast
 	Honest     Leaving
 	Groups     []Group // everybody else is honest
-	Unattended bool    // the publisher does not wait, so only the volunteers' votes count; scenario files cannot say this
+
+	Publisher   Publisher
+	TaskSeconds float64 // that a task takes on average, which decides how much of a sample fits into its time budget
 }
+
+// bound returns Epsilon in parts of task.BoundScale.
+func (s *Scenario) bound() uint32 { return uint32(s.Epsilon*task.BoundScale + 0.5) }
+
+// Publisher is how the job's publisher checks it.
+type Publisher struct {
+	Absent      bool // it comes only when the job has ended, and nobody referees until then
+	Sample      SampleKind
+	Cores       int // each as fast as a host of mean speed
+	ExtremeRows int // of the job's table, which are recomputed beside the draw
+}
+
+// SampleKind names the size of a sample.
+type SampleKind string
+
+// The sizes of a sample. A job that chooses a Bound always gets a sample that shows it.
+const (
+	DefaultSample SampleKind = "default"
+	BoundSample   SampleKind = "bound" // it shows Scenario.Epsilon, like --bound
+	NoSample      SampleKind = "off"   // the publisher is no referee, so only the volunteers' votes count
+)
 
 // Check is how results are checked.
 type Check struct {
@@ -31,9 +58,10 @@ type CheckKind string
 
 // The ways to check results.
 const (
-	Bound      CheckKind = "bound"     // task.Check.Bound
-	Replicated CheckKind = "replicate" // task.Check.Replicate
-	Boinc      CheckKind = "boinc"     // adaptive replication
+	DefaultCheck CheckKind = "default"   // that of a job file which names none
+	Bound        CheckKind = "bound"     // task.Check.Bound
+	Replicated   CheckKind = "replicate" // task.Check.Replicate
+	Boinc        CheckKind = "boinc"     // adaptive replication
 )
 
 // Leaving is how many of the honest hosts leave, and after how many results.
@@ -61,7 +89,18 @@ type Group struct {
 	ReadsStrata      bool // it knows the audit rates, and lies where they are lowest
 	Instant          bool // its wrong answers take almost no time, since it does not compute them
 	OtherEngine      bool // it is honest, and its engine errs
+	Aim              Aim  // unless it is empty, it replaces Cheat and Every
 }
+
+// Aim has a group spoil one task more than the publisher's next sample would allow, which is the best chance of a false
+// statement. The group leaves alone the tasks on which it was caught. Its value is the sample that the group expects.
+type Aim string
+
+// The samples that a group can expect.
+const (
+	AimAtFloor Aim = "floor"
+	AimAtFull  Aim = "full"
+)
 
 // Lifetime is after how many results a host begins anew under another name.
 type Lifetime struct {
@@ -92,7 +131,8 @@ const (
 func Default() Scenario {
 	return Scenario{
 		Hosts: 10_000, Tasks: 1_000_000, Epsilon: 0.001, Seed: 1, Referee: 1, OutputBits: 256,
-		Check: Check{Kind: Bound}, AuditDelay: 1,
+		Check: Check{Kind: DefaultCheck}, AuditDelay: 1, TaskSeconds: 100,
+		Publisher: Publisher{Sample: DefaultSample, Cores: 4, ExtremeRows: 10},
 	}
 }
 

@@ -14,6 +14,7 @@ type tally struct {
 	lag        float64  // executions between a task's first result and its release, over all releases
 	first      []uint64 // by task: how many executions there were after its first one; 0: none yet
 	final      []end    // by task
+	voted      []uint64 // released tasks at which a result has lost a vote
 	back       answer   // room for what is returned now
 }
 
@@ -55,6 +56,18 @@ func (t *tally) release(i uint64, e end) {
 	t.released++
 	t.releases++
 	t.lag += float64(t.executions - t.first[i])
+}
+
+// correct notes an erratum.
+func (t *tally) correct(i uint64, right bool) {
+	if t.final[i] == endWrong {
+		t.wrong--
+	}
+	t.final[i] = endRight
+	if !right {
+		t.final[i] = endWrong
+		t.wrong++
+	}
 }
 
 // reopen takes back what release noted.

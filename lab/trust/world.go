@@ -68,6 +68,8 @@ type coordinator interface {
 	// careless reports whether the results of a host are checked as rarely as
 	// those of any.
 	careless(host task.HostID) bool
+	// aimedAt reports whether a group with an aim lies about a task.
+	aimedAt(aim Aim, i uint64) bool
 	// judge fills in what only the coordinator knows.
 	judge(r *Result)
 }
