@@ -90,10 +90,7 @@ func (l liars) deceive(jobs []job, random *rand.Rand) bool {
 	for _, j := range jobs {
 		for round := validation.Round(0); ; round++ {
 			s := j.sample(round, random)
-			if sum.State == "" {
-				s.WrongAtMost = round.WrongAtMost(s.Tasks, s.Sample)
-			}
-			next := lineage.Sum(sum, s)
+			next := lineage.Running(lineage.Sum(sum, s), 0)
 			lies := l.lies(j, round, missing(next, kept))
 			if !caught(s, lies, random) {
 				sum, kept = next, kept+lies
@@ -101,6 +98,29 @@ func (l liars) deceive(jobs []job, random *rand.Rand) bool {
 			}
 		}
 		if kept > sum.WrongAtMost {
+			return true
+		}
+	}
+	return false
+}
+
+// overtake reports whether a stream's statement is ever false if liars spoil every job from the given one on, and hold
+// back the jobs of which something is drawn. With heeded, the statement allows for those.
+func overtake(jobs []job, from int, heeded bool, random *rand.Rand) bool {
+	var sum protocol.Statement
+	var kept uint64
+	open := 0
+	for k, j := range jobs {
+		s := j.sample(0, random)
+		switch {
+		case k < from:
+			sum = lineage.Sum(sum, s)
+		case s.Sample == 0:
+			sum, kept = lineage.Sum(sum, s), kept+j.tasks
+		case heeded:
+			open++
+		}
+		if kept > lineage.Running(sum, open).WrongAtMost {
 			return true
 		}
 	}
@@ -150,12 +170,21 @@ func checkTheRiskOfSeveralJobs(t *testing.T, trials int) {
 		{"chain with a very large job", append(slices.Clone(mixed), job{tasks: 200_000}), choosy},
 		{"stream of long tasks", stream(500, 1, false), gradual},
 		{"stream of short tasks", stream(100, 10, true), choosy},
-		{"stream of large jobs", stream(10, 200, false), atOnce},
+		{"stream of large jobs", stream(20, 200, false), gradual},
 	} {
 		t.Run(k.name, func(t *testing.T) {
 			checkRisk(t, trials, 0.02, func(random *rand.Rand) bool { return k.liars.deceive(k.jobs, random) })
 		})
 	}
+	t.Run("stream whose drawn jobs are held back", func(t *testing.T) {
+		jobs := stream(500, 1, false)
+		checkRisk(t, trials, 0.02, func(random *rand.Rand) bool { return overtake(jobs, 50, true, random) })
+		for seed := range uint64(100) {
+			if !overtake(jobs, 50, false, rand.New(rand.NewPCG(seed, 0))) {
+				t.Errorf("seed %d: the liars fail even against a statement that ignores open samples", seed)
+			}
+		}
+	})
 }
 
 func TestSeveralJobsShareTheRisk(t *testing.T) {

@@ -131,9 +131,16 @@ func Sum(a, b protocol.Statement) protocol.Statement {
 	sum.Disputed = a.Disputed + b.Disputed
 	sum.Reported = a.Reported || b.Reported
 	sum.Rate = min(rate(a), rate(b))
-	sum.WrongAtMost = min(sum.Units-sum.Sample, validation.WrongAmong(sum.Rate, validation.Round(sum.Round)))
-	sum.Grade()
-	return sum
+	return Running(sum, 0)
+}
+
+// Running gives a checked statement the bound that holds whenever it is read while jobs are added. open counts the
+// samples that were drawn for jobs which it does not cover yet. They count as failed, since liars can delay those jobs.
+func Running(s protocol.Statement, open int) protocol.Statement {
+	failed := validation.Round(min(math.MaxUint8, int(s.Round)+open))
+	s.WrongAtMost = min(s.Size()-s.Sample, validation.WrongAmong(rate(s), failed))
+	s.Grade()
+	return s
 }
 
 // rate returns the least chance that a unit had of being drawn.

@@ -207,6 +207,11 @@ func (s *sampler) sample(ctx context.Context, b *budget, age task.Millis) (level
 	x := s.state(s.level)
 	floor, rest := s.draw(x.Round)
 	wanted := uint64(len(floor) + len(rest))
+	if s.Stream != nil && s.level == 0 && wanted > 0 {
+		if err := s.Stream.noteDraw(s.id, x.Round); err != nil {
+			return levelRecord{}, err
+		}
+	}
 	targets := s.choose(slices.Concat(voted, read, extremes), slices.Concat(suspects, floor), validation.Targeted(wanted))
 
 	began := time.Now()

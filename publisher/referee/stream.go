@@ -39,16 +39,18 @@ type Stream struct {
 	ledger      *os.File
 	sum         protocol.Statement
 	covered     map[task.JobID]bool
-	recent      []task.JobID // the stream's own jobs, oldest first
-	units       uint64       // that have had their chance of being drawn
-	work, spent float64      // of the volunteers, and expected of the sample
+	open        map[task.JobID]int // how many samples were drawn for each job that is not covered yet
+	recent      []task.JobID       // the stream's own jobs, oldest first
+	units       uint64             // that have had their chance of being drawn
+	work, spent float64            // of the volunteers, and expected of the sample
 }
 
 // entry is a line of the ledger; see docs/reference/formats.md.
 type entry struct {
 	Format    int                `json:"format"`
 	Job       task.JobID         `json:"job"`
-	Statement protocol.Statement `json:"statement"`
+	Statement protocol.Statement `json:"statement,omitzero"`
+	Drawn     int                `json:"drawn,omitempty"` // samples so far, in an entry without a statement
 }
 
 // OpenStream makes all further jobs part of the stream whose ledger is in dir. Close releases the ledger.
@@ -75,7 +77,7 @@ func (r *Referee) OpenStream(ctx context.Context, dir string) (*Stream, error) {
 }
 
 func decodeLedger(text []byte) (*Stream, error) {
-	s := &Stream{liars: map[string]bool{}, covered: map[task.JobID]bool{}}
+	s := &Stream{liars: map[string]bool{}, covered: map[task.JobID]bool{}, open: map[task.JobID]int{}}
 	for line := range bytes.Lines(text) {
 		var e entry
 		if err := json.Unmarshal(line, &e); err != nil {
@@ -97,10 +99,22 @@ func (s *Stream) Close() error { return s.ledger.Close() }
 func (s *Stream) Statement() protocol.Statement {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.sum
+	if !s.sum.Checked() {
+		return s.sum
+	}
+	open := 0
+	for _, drawn := range s.open {
+		open += drawn
+	}
+	return lineage.Running(s.sum, open)
 }
 
 func (s *Stream) take(e entry) {
+	if e.Drawn > 0 {
+		s.open[e.Job] = e.Drawn
+		return
+	}
+	delete(s.open, e.Job)
 	s.sum, s.covered[e.Job] = lineage.Sum(s.sum, e.Statement), true
 	if !e.Statement.Derived {
 		s.recent = append(s.recent[max(0, len(s.recent)+1-maxLookBack):], e.Job)
@@ -114,7 +128,21 @@ func (s *Stream) add(job task.JobID, of protocol.Statement) error {
 	if of.State == "" || s.covered[job] && !of.Is(protocol.SampleRefuted) {
 		return nil
 	}
-	e := entry{ledgerFormat, job, of}
+	return s.write(entry{Format: ledgerFormat, Job: job, Statement: of})
+}
+
+// noteDraw records that a job's results are about to meet a sample. Jobs of which nothing is drawn overtake it, and one
+// whose sample fails may never be added.
+func (s *Stream) noteDraw(job task.JobID, round validation.Round) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.covered[job] {
+		return nil
+	}
+	return s.write(entry{Format: ledgerFormat, Job: job, Drawn: int(round) + 1})
+}
+
+func (s *Stream) write(e entry) error {
 	s.take(e)
 	return cmp.Or(json.NewEncoder(s.ledger).Encode(e), s.ledger.Sync())
 }

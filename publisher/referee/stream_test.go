@@ -8,6 +8,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
 )
 
 const ledgerLine = `{"format":1,"job":"aeaaaaaaaaaaaaaa","statement":{"state":"certified","tasks":4,"sample":4,"wrong_at_most":0}}` + "\n"
@@ -29,6 +30,28 @@ func TestAStreamContinuesItsStatementAfterACrash(t *testing.T) {
 			t.Errorf("got %+v, want each job once", got)
 		}
 		s.Close()
+	}
+}
+
+func TestASampleCountsAsFailedUntilItsJobIsHandedOn(t *testing.T) {
+	f, dir := newFixture(t, 8), t.TempDir()
+	s, err := f.OpenStream(t.Context(), dir)
+	f.check(err)
+	f.check(s.add(task.JobID{2}, protocol.Statement{State: protocol.SampleCertified, Tasks: 10_000, Sample: 300, Rate: 0.03}))
+	before := s.Statement().WrongAtMost
+	f.returned[0] = lie
+	f.sampleInFull()
+	f.check(s.Close())
+
+	s, err = f.OpenStream(t.Context(), dir)
+	f.check(err)
+	defer s.Close()
+	if got, want := s.Statement().WrongAtMost, validation.WrongAmong(0.03, 1); got != want {
+		t.Errorf("while the job heals, the bound is %d, want %d", got, want)
+	}
+	f.check(s.add(f.id, protocol.Statement{State: protocol.SampleCertified, Tasks: 8, Sample: 8}))
+	if got := s.Statement().WrongAtMost; got != before {
+		t.Errorf("with the job's own statement, the bound is %d, want %d", got, before)
 	}
 }
 
