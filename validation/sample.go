@@ -102,18 +102,15 @@ func StreamRates(n uint64) (floor, wanted float64) {
 // WrongAmong returns how many units of several jobs may be wrong, at 95 % confidence for all of them together, if each
 // unit had at least the given chance of being drawn, and the samples that stand have matched.
 //
-// Liars who are caught in one job can try again in the next, and keep what they got away with before. Each failed
-// sample therefore begins a new round with its own share of the risk, and the rounds' bounds are added up.
+// Liars who are caught in one job can try again in the next, and keep what they got away with before. Let x be minus the
+// logarithm of the chance that the kept lies had of escaping. With t = 0.94, exp(t·x)·(1-t)^failed is a supermartingale,
+// so by Ville's inequality x ever reaches ln 25 + 3·failed with a probability of at most 25^-t, or 4.9 %.
 func WrongAmong(rate float64, failed Round) uint64 {
-	var wrong float64
-	for r := range int(failed) + 1 {
-		risk := float64(Round(r).risk()) / float64(certain)
-		wrong += max(0, math.Ceil(math.Log(risk)/math.Log1p(-rate))-1)
-	}
-	if !(wrong < float64(certain)) { // the rate or the remaining risk is 0
+	wrong := math.Ceil((math.Log(25)+3*float64(failed))/-math.Log1p(-rate)) - 1
+	if failed == math.MaxUint8 || !(wrong < float64(certain)) { // the count has overflowed, or the rate is 0
 		return certain
 	}
-	return uint64(wrong)
+	return uint64(max(0, wrong))
 }
 
 // Draw yields each number below tasks once, in random order. below(n) must return a uniform random number below n.

@@ -9,6 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/lab/slow"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/lineage"
+	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
 
@@ -185,6 +186,30 @@ func checkTheRiskOfSeveralJobs(t *testing.T, trials int) {
 			}
 		}
 	})
+}
+
+// Liars who spoil one unit after the other, and never give up, use all of the risk. This adds it up exactly.
+func TestEndlessLiarsRiskFivePercent(t *testing.T) {
+	for _, rate := range []float64{0.003, 0.03, 0.2, 0.5, 0.97, 1} {
+		risk, caught := 0.0, []float64{1} // the chance of each number of kept lies, when a sample has just failed
+		for failed := range validation.Round(math.MaxUint8) {
+			next, lying := make([]float64, validation.WrongAmong(rate, failed)+1), 0.0
+			for kept := range next {
+				if kept < len(caught) {
+					lying += caught[kept]
+				}
+				next[kept], lying = lying*rate, lying*(1-rate)
+			}
+			risk, caught = risk+lying, next
+		}
+		t.Logf("at a rate of %v, the risk is %.2f %%", rate, 100*risk)
+		if risk > 0.05 || rate <= 0.03 && risk < 0.045 {
+			t.Error("want at most 5 %, and at least 4.5 % at low rates")
+		}
+	}
+	if none, overflow := validation.WrongAmong(0, 0), validation.WrongAmong(0.5, math.MaxUint8); min(none, overflow) < task.MaxTasks {
+		t.Errorf("no draw allows %d wrong results, and countless failed samples %d", none, overflow)
+	}
 }
 
 func TestSeveralJobsShareTheRisk(t *testing.T) {
