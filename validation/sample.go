@@ -2,7 +2,6 @@ package validation
 
 import (
 	"iter"
-	"math"
 	"math/bits"
 	"sort"
 
@@ -91,27 +90,6 @@ func SampleTime(age task.Millis) task.Millis { return max(24_000, age/25) }
 // Targeted returns how many units may be recomputed because of what is known about them, beside a draw of some size.
 // They can expose a lie, but do not count towards the bound.
 func Targeted(drawn uint64) uint64 { return max(10, drawn/2) }
-
-// StreamRates return the chance that a stream's nth task is drawn, if time is short and if it is not. The rates never
-// rise, so the latest one holds for all tasks so far.
-func StreamRates(n uint64) (floor, wanted float64) {
-	rate := func(least float64) float64 { return min(1, max(SamplePercent/100., least/float64(n))) }
-	return rate(1), rate(LeastSample)
-}
-
-// WrongAmong returns how many units of several jobs may be wrong, at 95 % confidence for all of them together, if each
-// unit had at least the given chance of being drawn, and the samples that stand have matched.
-//
-// Liars who are caught in one job can try again in the next, and keep what they got away with before. Let x be minus the
-// logarithm of the chance that the kept lies had of escaping. With t = 0.94, exp(t·x)·(1-t)^failed is a supermartingale,
-// so by Ville's inequality x ever reaches ln 25 + 3·failed with a probability of at most 25^-t, or 4.9 %.
-func WrongAmong(rate float64, failed Round) uint64 {
-	wrong := math.Ceil((math.Log(25)+3*float64(failed))/-math.Log1p(-rate)) - 1
-	if failed == math.MaxUint8 || !(wrong < float64(certain)) { // the count has overflowed, or the rate is 0
-		return certain
-	}
-	return uint64(max(0, wrong))
-}
 
 // Draw yields each number below tasks once, in random order. below(n) must return a uniform random number below n.
 func Draw(tasks uint64, below func(n uint64) uint64) iter.Seq[uint64] {

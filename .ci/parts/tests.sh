@@ -35,8 +35,8 @@ long_tests() {
 check long simulations test:lab/{coordinatortest,trust} examples/scenarios
 simulations() { long_tests ./lab/{coordinatortest,trust}; }
 
-check long libraries test:{examples/mnist/tests,lab/volunteers,internal/wasm,addons/cpython,validation} examples "$SANDBOX"
-libraries() { long_tests ./examples/mnist/tests ./lab/volunteers ./internal/wasm ./addons/cpython ./validation; }
+check long libraries test:{examples/mnist/tests,lab/volunteers,internal/wasm,addons/cpython,validation,publisher/lineage} examples "$SANDBOX"
+libraries() { long_tests ./examples/mnist/tests ./lab/volunteers ./internal/wasm ./addons/cpython ./validation ./publisher/lineage; }
 
 check long s3 test:addons/s3 "$NODE $HARNESS"
 s3() {

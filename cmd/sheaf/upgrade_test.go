@@ -379,7 +379,8 @@ func TestOldAndNewProgramsMeet(t *testing.T) {
 	}
 	as(self, "verify", "fetched")
 	as(self, "job", "fetch", before.String(), "--out", "fetched", "--server", servers, "--account", "publisher.key") // again, over it
-	as(old, "verify", "fetched1")
+	as(self, "verify", "fetched0")
+	as(self, "verify", "fetched1")
 	as(self, "operator", "restore", "old.backup", "--data", "restored", "--fork")
 	as(self, "operator", "fsck", "restored")
 	for _, c := range f.Clients {

@@ -140,6 +140,7 @@ func (c *cluster) compare(required, optional []uint64) (extra uint64, wrong []ui
 }
 
 // confirm repeats the mismatches that can begin within the least time budget, and returns them. Only these are reported.
+// The product also repeats one for each further account, so it can heal in fewer rounds.
 func (c *cluster) confirm(wrong []uint64) []uint64 {
 	p := &c.publisher
 	each := math.Ceil(sampleSeconds(0) / c.world.scenario.TaskSeconds)

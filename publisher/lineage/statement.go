@@ -138,7 +138,7 @@ func Sum(a, b protocol.Statement) protocol.Statement {
 // samples that were drawn for jobs which it does not cover yet. They count as failed, since liars can delay those jobs.
 func Running(s protocol.Statement, open int) protocol.Statement {
 	failed := validation.Round(min(math.MaxUint8, int(s.Round)+open))
-	s.WrongAtMost = min(s.Size()-s.Sample, validation.WrongAmong(rate(s), failed))
+	s.WrongAtMost = min(s.Size()-s.Sample, WrongAmong(rate(s), failed))
 	s.Grade()
 	return s
 }

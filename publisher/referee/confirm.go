@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -50,16 +50,29 @@ func (s *sampler) differs(ctx context.Context, i uint64) (bool, error) {
 	return !same && err == nil, err
 }
 
-// confirm repeats the tasks whose results differ, and returns the mismatches that stand. If none does, it says why.
+// confirm repeats the tasks whose results differ, and returns the mismatches that stand. If none does, it says why. Once
+// the time is up, it repeats only those that can convict another account.
 func (s *sampler) confirm(ctx context.Context, tasks []uint64) (wrong []Mismatch, doubt error) {
 	began := time.Now()
 	found, doubts := make([]Mismatch, len(tasks)), make([]error, len(tasks))
-	var confirmed atomic.Bool
+	var caught sync.Map // has each account with a mismatch that was repeated, and "" after the first
+	isNew := func(account string) bool {
+		_, known := caught.Load(account)
+		return !known
+	}
 	s.each(len(tasks), func(k int) {
-		doubts[k] = errOutOfTime
-		if !confirmed.Load() || time.Since(began) < new(budget).left(0) {
-			found[k], doubts[k] = s.mismatch(ctx, tasks[k])
-			confirmed.CompareAndSwap(false, doubts[k] != errOtherClass)
+		accounts, cpus := s.returnedBy(ctx, s.level, tasks[k])
+		names := append([]string{""}, accounts...)
+		if time.Since(began) > new(budget).left(0) && !slices.ContainsFunc(names, isNew) {
+			doubts[k] = errOutOfTime
+			return
+		}
+		found[k], doubts[k] = s.mismatch(ctx, tasks[k], cpus)
+		found[k].Accounts = accounts
+		for _, name := range names {
+			if doubts[k] != errOtherClass {
+				caught.Store(name, true)
+			}
 		}
 	})
 	if slices.Contains(doubts, errUnstable) {
@@ -77,11 +90,10 @@ func (s *sampler) confirm(ctx context.Context, tasks []uint64) (wrong []Mismatch
 	return nil, cmp.Or(doubts...)
 }
 
-// mismatch confirms that the cluster's result for a task is wrong.
-func (s *sampler) mismatch(ctx context.Context, i uint64) (Mismatch, error) {
+// mismatch confirms that the cluster's result for a task, which came from some classes of CPUs, is wrong.
+func (s *sampler) mismatch(ctx context.Context, i uint64, cpus []string) (Mismatch, error) {
 	claimed := s.claimed[i]
-	accounts, cpus := s.returnedBy(ctx, s.level, i)
-	m := Mismatch{Job: s.id, Level: s.level, Index: i, Accounts: accounts, Failed: s.gaveUp(s.level, claimed.Exit)}
+	m := Mismatch{Job: s.id, Level: s.level, Index: i, Failed: s.gaveUp(s.level, claimed.Exit)}
 	m.Ruling = protocol.Ruling{Index: i, Outcome: claimed.Outcome, Rejects: true}
 	if s.level == 0 && s.spec.Prove != nil && claimed.Exit == 0 {
 		differs, err := s.differs(ctx, i)
@@ -103,14 +115,14 @@ func (s *sampler) mismatch(ctx context.Context, i uint64) (Mismatch, error) {
 	return m, s.repeat(ctx, i, s.below, got)
 }
 
-// repeat computes a task again, and returns errUnstable unless the result is the same. A task that can be resumed is
-// interrupted once, as it may have been on a volunteer's machine. A native program may depend on chance, so it runs for
-// a few seconds. It may also depend on the date, so the first task ever drawn is repeated too.
+// repeat computes a task again, and returns errUnstable unless the result is the same. WebAssembly resumes exactly, but a
+// native program may not, so it is interrupted once, as it may have been on a volunteer's machine. It may depend on chance,
+// so it runs for a few seconds. It may also depend on the date, so the first task ever drawn is repeated too.
 func (s *sampler) repeat(ctx context.Context, i uint64, below map[uint64]result, first own) error {
-	err := s.reproduce(ctx, i, below, first, max(1, time.Duration(first.Work/4)))
 	if !s.native(s.level) {
-		return err
+		return s.reproduce(ctx, i, below, first, 0)
 	}
+	err := s.reproduce(ctx, i, below, first, max(1, time.Duration(first.Work/4)))
 	for runs, began := 1, time.Now(); err == nil && (runs < 5 || time.Since(began) < 3*time.Second); runs++ {
 		err = s.reproduce(ctx, i, below, first, 0)
 	}

@@ -69,7 +69,9 @@ func (j *job) run(ctx context.Context, interrupt time.Duration, request func() (
 	}
 	if interrupt > 0 && q.Resumable() {
 		o, _, err := runner.RunInterrupted(ctx, q, interrupt, nil)
-		return o, err
+		if !errors.Is(err, sandbox.ErrCheckpoint) { // after which a volunteer starts over too
+			return o, err
+		}
 	}
 	return runner.Run(ctx, q, nil)
 }

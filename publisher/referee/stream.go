@@ -159,7 +159,7 @@ func (s *Stream) rate(units, work uint64) float64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.units, s.work = s.units+units, s.work+float64(work)
-	floor, rate := validation.StreamRates(s.units)
+	floor, rate := lineage.StreamRates(s.units)
 	if s.spent > max(spareWork, s.work/25) {
 		rate = floor
 	}

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/lineage"
 	"github.com/sheafgrid/sheaf/task"
-	"github.com/sheafgrid/sheaf/validation"
 )
 
 const ledgerLine = `{"format":1,"job":"aeaaaaaaaaaaaaaa","statement":{"state":"certified","tasks":4,"sample":4,"wrong_at_most":0}}` + "\n"
@@ -46,7 +46,7 @@ func TestASampleCountsAsFailedUntilItsJobIsHandedOn(t *testing.T) {
 	s, err = f.OpenStream(t.Context(), dir)
 	f.check(err)
 	defer s.Close()
-	if got, want := s.Statement().WrongAtMost, validation.WrongAmong(0.03, 1); got != want {
+	if got, want := s.Statement().WrongAtMost, lineage.WrongAmong(0.03, 1); got != want {
 		t.Errorf("while the job heals, the bound is %d, want %d", got, want)
 	}
 	f.check(s.add(f.id, protocol.Statement{State: protocol.SampleCertified, Tasks: 8, Sample: 8}))

@@ -1,4 +1,4 @@
-package validation_test
+package lineage_test
 
 import (
 	"math"
@@ -57,7 +57,7 @@ func caught(s protocol.Statement, lies uint64, random *rand.Rand) bool {
 func stream(jobs, each uint64, full bool) []job {
 	all := []job{{tasks: each, full: full}}
 	for n := uint64(2); n <= jobs; n++ {
-		rate, wanted := validation.StreamRates(n * each)
+		rate, wanted := lineage.StreamRates(n * each)
 		if full {
 			rate = wanted
 		}
@@ -133,7 +133,7 @@ func overtake(jobs []job, from int, heeded bool, random *rand.Rand) bool {
 func missing(s protocol.Statement, kept uint64) uint64 {
 	bound := s.WrongAtMost
 	if s.Rate > 0 {
-		bound = validation.WrongAmong(s.Rate, validation.Round(s.Round))
+		bound = lineage.WrongAmong(s.Rate, validation.Round(s.Round))
 	}
 	return bound + 1 - min(bound, kept)
 }
@@ -193,7 +193,7 @@ func TestEndlessLiarsRiskFivePercent(t *testing.T) {
 	for _, rate := range []float64{0.003, 0.03, 0.2, 0.5, 0.97, 1} {
 		risk, caught := 0.0, []float64{1} // the chance of each number of kept lies, when a sample has just failed
 		for failed := range validation.Round(math.MaxUint8) {
-			next, lying := make([]float64, validation.WrongAmong(rate, failed)+1), 0.0
+			next, lying := make([]float64, lineage.WrongAmong(rate, failed)+1), 0.0
 			for kept := range next {
 				if kept < len(caught) {
 					lying += caught[kept]
@@ -207,7 +207,7 @@ func TestEndlessLiarsRiskFivePercent(t *testing.T) {
 			t.Error("want at most 5 %, and at least 4.5 % at low rates")
 		}
 	}
-	if none, overflow := validation.WrongAmong(0, 0), validation.WrongAmong(0.5, math.MaxUint8); min(none, overflow) < task.MaxTasks {
+	if none, overflow := lineage.WrongAmong(0, 0), lineage.WrongAmong(0.5, math.MaxUint8); min(none, overflow) < task.MaxTasks {
 		t.Errorf("no draw allows %d wrong results, and countless failed samples %d", none, overflow)
 	}
 }
