@@ -47,12 +47,20 @@ func Verdict(s protocol.Statement, owed bool) error {
 	reason := terminal.Printable(s.Reason())
 	switch {
 	case s.Is(protocol.SampleRefuted):
-		return fmt.Errorf("the results are %w: %s", ErrWrongResults, reason)
+		return &VerdictError{s, fmt.Errorf("the results are %w: %s", ErrWrongResults, reason)}
 	case owed && (s.Is(protocol.SampleUncertified) || s.Is(protocol.SamplePending)):
-		return CodeUnchecked.Errorf("the results are NOT checked: %s. To accept them without a check, add --sample off", reason)
+		return &VerdictError{s, CodeUnchecked.Errorf("the results are NOT checked: %s. To accept them without a check, add --sample off", reason)}
 	}
 	return nil
 }
+
+// VerdictError is the error that Verdict returns.
+type VerdictError struct {
+	Statement protocol.Statement
+	error
+}
+
+func (e *VerdictError) Unwrap() error { return e.error }
 
 // Error is an error with an explicit code.
 type Error struct {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/tables/plot"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -165,7 +166,7 @@ func (p *Printer) Finish(t table.Table, name, state string) error {
 		return err
 	}
 	r := &p.Report
-	r.Forgotten, r.Warnings, r.Statement = t.Forgotten, t.Warnings(), t.Statement
+	r.Forgotten, r.Warnings, r.Statement = t.Forgotten, t.Warnings(), cli.Worded(t.Statement)
 	for _, warning := range r.Warnings {
 		p.a.Warn("%s", warning)
 	}
@@ -197,7 +198,7 @@ type Report struct {
 	Rows       []table.Row        `json:"rows,omitzero"`     // missing with --follow, which has printed them
 	Runtime    string             `json:"runtime,omitempty"` // of an ordinary job
 	State      string             `json:"state"`
-	Statement  protocol.Statement `json:"statement,omitzero"`
+	Statement  cli.Statement      `json:"statement,omitzero"`
 	Stop       *protocol.StopView `json:"stop,omitempty"`
 	Tasks      int                `json:"tasks"`
 	Waiting    int                `json:"waiting"`

@@ -52,7 +52,7 @@ type outcome struct {
 	Failure string      `json:"failure,omitempty"` // why the job has no results that may be used
 	Invalid bool        `json:"invalid,omitempty"` // the rows cannot form a job, so nothing was submitted
 
-	Statement protocol.Statement `json:"statement,omitzero"` // for all results so far
+	Statement cli.Statement `json:"statement,omitzero"` // for all results so far
 }
 
 // invalidRows is an error in a batch's own values, which would recur if the batch were sent again.
@@ -204,12 +204,12 @@ func (s *stream) run(ctx context.Context, b batch) (o outcome, _ error) {
 }
 
 // statement returns what is known about all results so far, and an error if wrong ones have been handed on.
-func (s *stream) statement() (protocol.Statement, error) {
+func (s *stream) statement() (cli.Statement, error) {
 	if s.checks == nil {
-		return protocol.Statement{State: protocol.SampleLocal}, nil
+		return cli.Worded(protocol.Statement{State: protocol.SampleLocal}), nil
 	}
 	all := s.checks.Statement()
-	return all, publisher.Verdict(all, false)
+	return cli.Worded(all), publisher.Verdict(all, false)
 }
 
 func (s *stream) planOf(ctx context.Context, b batch) (*publisher.Plan, error) {

@@ -66,7 +66,8 @@ type errorReport struct {
 	OK    bool           `json:"ok"`
 	Code  publisher.Code `json:"code"`
 
-	Mistakes []mistake `json:"mistakes,omitempty"` // the first errors of a job file
+	Mistakes  []mistake `json:"mistakes,omitempty"` // the first errors of a job file
+	Statement Statement `json:"statement,omitzero"` // of wrong or unchecked results
 }
 
 type mistake struct {
@@ -99,6 +100,9 @@ func Report(a *terminal.Terminal, err error) int {
 		for _, m := range file.Mistakes[:min(len(file.Mistakes), yamlfile.MaxMistakes)] {
 			r.Mistakes = append(r.Mistakes, mistake{file.Path, m.Line, m.Text})
 		}
+	}
+	if verdict, ok := errors.AsType[*publisher.VerdictError](err); ok {
+		r.Statement = Worded(verdict.Statement)
 	}
 	a.Print(r)
 	if !a.JSON || a.WriteError() != nil {

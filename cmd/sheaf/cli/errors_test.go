@@ -16,6 +16,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
 )
 
 // Whoever may not open a file that is there needs other permissions, not
@@ -50,6 +51,20 @@ func TestInterruptedForPrograms(t *testing.T) {
 	Report(&terminal.Terminal{Context: ctx, Stdout: &b, JSON: true}, context.Canceled)
 	if got := b.String(); got != `{"error":"interrupted","exit":130,"ok":false,"code":"interrupted"}`+"\n" {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestAVerdictCarriesItsStatement(t *testing.T) {
+	for state, want := range map[string]string{
+		protocol.SampleRefuted:     `"exit":3,"ok":false,"code":"check_failed","statement":{"state":"refuted","tasks":2,"wrong_at_most":2,"why":"x","text":"WRONG: x"}}`,
+		protocol.SampleUncertified: `"exit":6,"ok":false,"code":"unchecked","statement":{"state":"not_certified","tasks":2,"wrong_at_most":2,"why":"x","text":"NOT checked: x"}}`,
+	} {
+		var b bytes.Buffer
+		err := publisher.Verdict(protocol.Statement{State: state, Tasks: 2, WrongAtMost: 2, Why: "x"}, true)
+		Report(&terminal.Terminal{Context: t.Context(), Stdout: &b, JSON: true}, fmt.Errorf("job abc: %w", err))
+		if got := b.String(); !strings.HasSuffix(got, want+"\n") {
+			t.Errorf("got %s, want it to end with %s", got, want)
+		}
 	}
 }
 

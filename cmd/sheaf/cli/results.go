@@ -55,6 +55,20 @@ func (f *ResultFlags) Owes(publisher task.Key) bool {
 	return f.Sample >= 0 && err == nil && protocol.PublicKey(key) == publisher
 }
 
+// Statement is a statement as commands print it with --json.
+type Statement struct {
+	protocol.Statement
+	Text string `json:"text"`
+}
+
+// Worded adds the text to a statement. The zero statement stays zero.
+func Worded(s protocol.Statement) Statement {
+	if s.State == "" {
+		return Statement{}
+	}
+	return Statement{s, terminal.Printable(s.String())}
+}
+
 // checkedSource checks the jobs whose results are read on this machine, since nothing will trace them later.
 type checkedSource struct {
 	publisher.Source

@@ -43,7 +43,7 @@ func (c *showCommand) Run(a *app) error {
 // showReport is what sheaf job show prints with --json.
 type showReport struct {
 	protocol.JobView
-	Statement     protocol.Statement     `json:"statement,omitzero"` // unlike the view's sample, it covers what the job has read
+	Statement     cli.Statement          `json:"statement,omitzero"` // unlike the view's sample, it covers what the job has read
 	TaskErrors    []cluster.Failure      `json:"task_errors,omitempty"`
 	Overruns      []cluster.Failure      `json:"stopped_attempts,omitempty"`
 	Disagreements []cluster.Disagreement `json:"disagreements,omitempty"`
@@ -61,11 +61,11 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 		return nil
 	}
 	defer warnOfDamage(a, s, j)
-	report := showReport{JobView: j}
-	report.Statement, err = s.Statement(a.Context, j)
+	known, err := s.Statement(a.Context, j)
 	if err != nil {
 		a.Warn("could not find out how well the results are checked: %v", err)
 	}
+	report := showReport{JobView: j, Statement: cli.Worded(known)}
 	report.Disagreements, err = s.Disagreements(a.Context, j)
 	if err != nil {
 		a.Warn("could not check whether volunteers' results differ: %v", err)
@@ -76,7 +76,7 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 	}
 	if j.Chain != nil {
 		a.Print(report)
-		showChain(a, j, report.Statement)
+		showChain(a, j, known)
 		showSteps(a, j.Chain)
 		showDisagreements(a, report.Disagreements)
 		showOverruns(a, report.Overruns)
@@ -97,7 +97,7 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 		a.Print(report)
 		return nil
 	}
-	showJob(a, j, spec, report.Statement)
+	showJob(a, j, spec, known)
 	showPrivacy(a, s, j)
 	if report.Environment != nil {
 		a.Say("Environment: %s. sheaf job fetch saves the full list as %s.", environments.Summary(report.Environment), lock.FileName)

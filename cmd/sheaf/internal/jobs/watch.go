@@ -33,7 +33,7 @@ func watch(a *app, s *cli.Session, id task.JobID) error {
 		return outcome
 	}
 	j := &status.View
-	a.Print(showReport{JobView: *j, Statement: status.Statement})
+	a.Print(showReport{JobView: *j, Statement: cli.Worded(status.Statement)})
 	switch {
 	case j.Chain != nil:
 		j.WaitsFor, j.Helps = "", "" // the error repeats them
