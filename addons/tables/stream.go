@@ -108,12 +108,14 @@ func (c *StreamCommand) Run(a *app) error {
 		case b := <-batches:
 			jobs.Go(func() error {
 				o, err := s.run(ctx, b)
-				if err != nil {
+				printing.Lock()
+				defer printing.Unlock()
+				var spoiled error
+				o.Statement, spoiled = s.statement() // under the lock, so that it covers all earlier outcomes
+				if err := cmp.Or(spoiled, err); err != nil {
 					stop(fmt.Errorf("job %s: %w", b.Name, err))
 					return nil
 				}
-				printing.Lock()
-				defer printing.Unlock()
 				a.Print(o)
 				return nil
 			})
@@ -181,15 +183,13 @@ func (s *stream) run(ctx context.Context, b batch) (o outcome, _ error) {
 	switch {
 	case b.Check:
 		_, err = s.planOf(ctx, b)
+	case stored && s.checks != nil: // it was left out if the command ended because nobody could check it
+		err = s.checks.Add(m.Job, t.Statement)
 	case stored:
 	case s.Cores > 0:
 		err = s.runHere(ctx, b, dir)
 	default:
 		err = s.runOnCluster(ctx, b, dir)
-	}
-	var spoiled error
-	if o.Statement, spoiled = s.statement(); spoiled != nil {
-		return o, spoiled
 	}
 	o.Invalid = errors.As(err, new(invalidRows))
 	if code := publisher.CodeOf(err); o.Invalid || code == publisher.CodeCancelled || code == publisher.CodeForgotten || errors.Is(err, publisher.ErrWrongResults) {

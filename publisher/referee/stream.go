@@ -121,8 +121,8 @@ func (s *Stream) take(e entry) {
 	}
 }
 
-// add includes a job's results in the statement, unless it covers them already.
-func (s *Stream) add(job task.JobID, of protocol.Statement) error {
+// Add includes a job's results in the statement, unless it covers them already.
+func (s *Stream) Add(job task.JobID, of protocol.Statement) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if of.State == "" || s.covered[job] && !of.Is(protocol.SampleRefuted) {
@@ -175,12 +175,12 @@ func (s *Stream) check(ctx context.Context, c *check) (Report, error) {
 	s.looking.RLock()
 	report, err := c.run(ctx)
 	if err == nil && !report.owed && report.Err() == nil {
-		err = s.add(c.views[0].Job, report.Statement)
+		err = s.Add(c.views[0].Job, report.Statement)
 	}
 	for _, f := range report.Findings {
 		if err == nil && report.Checked() {
 			f.Derived = f.Job != c.views[0].Job
-			err = s.add(f.Job, f.Statement)
+			err = s.Add(f.Job, f.Statement)
 		}
 	}
 	var liars []string
@@ -245,7 +245,7 @@ func (s *Stream) lookBack(ctx context.Context, c *check, liars []string) error {
 		f, err := c.checkJob(ctx, v, focus{read: tasks, pooled: true})
 		if len(f.Mismatches) > 0 {
 			f.Why = fmt.Sprintf("the stream has already used results of job %s (%s), and %s. Start it again in a new directory", id, v.Name, f.Why)
-			return s.add(id, f.Statement)
+			return s.Add(id, f.Statement)
 		}
 		if left -= len(tasks); err != nil || left <= 0 {
 			return err

@@ -23,7 +23,7 @@ func TestAStreamContinuesItsStatementAfterACrash(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.add(task.JobID{2}, protocol.Statement{State: protocol.SampleSpotChecked, Tasks: 6, Sample: 3, Rate: 0.5}); err != nil {
+		if err := s.Add(task.JobID{2}, protocol.Statement{State: protocol.SampleSpotChecked, Tasks: 6, Sample: 3, Rate: 0.5}); err != nil {
 			t.Fatal(err)
 		}
 		if got := s.Statement(); got.Jobs != 2 || got.Tasks != 10 || got.Sample != 7 || got.Rate != 0.5 {
