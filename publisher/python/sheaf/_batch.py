@@ -6,7 +6,7 @@ import contextlib
 import gc
 import io
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from ._call import Call
@@ -17,11 +17,12 @@ FILES = "/out/sheaf-calls"
 
 class Batch:
     def __init__(self, call: Call) -> None:
-        first, *self._columns = call.options["calls"].split(",")
+        listed, *self._columns = call.options["calls"].split(",")
         with open(ROWS, encoding="utf-8", newline="") as file:
             rows = file.read().split("\n")[:-1]
         self._call, self._rows = call, rows
-        self.numbers = range(int(first), int(first) + len(rows))
+        given = [int(number) for number in listed.split("+")]  # for each row, or only for the first
+        self.numbers: Sequence[int] = given if len(given) > 1 else range(given[0], given[0] + len(rows))
         self.shared = {  # the columns that have the same pickle in all rows
             self._columns[place]: cell
             for place, cell in enumerate(rows[0].split("\t"))
@@ -32,8 +33,8 @@ class Batch:
         """Reports whether all values outside the shared columns are literals."""
         return "\t".join(["", *self._rows]).count("\t<") == len(self.shared) * len(self._rows)
 
-    def select(self, number: int) -> None:
-        self._call.fill(dict(zip(self._columns, self._rows[number - self.numbers.start].split("\t"))), number)
+    def select(self, place: int) -> None:
+        self._call.fill(dict(zip(self._columns, self._rows[place].split("\t"))), self.numbers[place])
 
     def finish(self, failed: int) -> None:
         if failed:

@@ -39,15 +39,16 @@ class _Task:
         self._jitted = _jit.Shared()
         self._notes = os.open(NOTES, os.O_RDWR | os.O_CREAT)  # a pipe could be kept open by a call's subprocess
         os.remove(NOTES)
-        self._number, self._failed = self._batch.numbers.start, 0  # the next call, and the failures before it
+        self._numbers = self._batch.numbers
+        self._done = self._failed = 0  # calls
 
     def run(self) -> None:
         files = self._prepare([], [])
-        while self._number in self._batch.numbers:
-            self._number, self._failed, code, imports, signatures = self._fork()
-            _written.report(self._call.stdout, files.restore(f"{_batch.FILES}/{self._number}"))
+        while self._done < len(self._numbers):
+            self._done, self._failed, code, imports, signatures = self._fork()
+            _written.report(self._call.stdout, files.restore(f"{_batch.FILES}/{self._numbers[self._done]}"))
             self._end(code)
-            if (imports or signatures) and self._number in self._batch.numbers:
+            if (imports or signatures) and self._done < len(self._numbers):
                 files = self._prepare(imports, signatures)
         self._flush()
         self._batch.finish(self._failed)
@@ -83,7 +84,7 @@ class _Task:
             _jit.adopt_openmp()
             atexit._clear()  # the task still needs what these would remove
             code = self._make()
-            while self._number + 1 in self._batch.numbers and self._reach and self._reach.untouched():
+            while self._done + 1 < len(self._numbers) and self._reach and self._reach.untouched():
                 self._end(code)
                 code = self._make()
             vars(threading)["_shutdown"]()
@@ -91,19 +92,19 @@ class _Task:
             if "multiprocessing.util" in sys.modules:
                 sys.modules["multiprocessing.util"]._exit_function()  # it affects only what this process created
             self._flush()
-            note = self._number, self._failed, code, self._call.imported(), self._jitted.new_signatures()
+            note = self._done, self._failed, code, self._call.imported(), self._jitted.new_signatures()
             os.pwrite(self._notes, marshal.dumps(note), 0)
             _batch.close_files()
         finally:
             os._exit(0)
 
     def _make(self) -> int:
-        self._batch.select(self._number)
+        self._batch.select(self._done)
         return self._call.finish()
 
     def _end(self, code: int) -> None:
-        _batch.end(self._number, code, self._streams)
-        self._number, self._failed = self._number + 1, self._failed + (code != 0)
+        _batch.end(self._numbers[self._done], code, self._streams)
+        self._done, self._failed = self._done + 1, self._failed + (code != 0)
 
     def _flush(self) -> None:
         _batch.flush(self._streams)

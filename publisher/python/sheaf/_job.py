@@ -249,6 +249,7 @@ class Job:
         """Lets calls share tasks. Their random numbers then cannot come from the task's seed."""
         keys["args"] += [f"--seed={keys['seed']}", "--libraries=" + ",".join(sorted(self.luggage.modules.installed))]
         keys["args"] += [] if reuses(keys) else ["--row={index}"]
+        keys["args"] += ["--scattered=1"]  # a referee may put any calls into one task
         uses_pid = self.native and "getpid" in self.luggage.names  # a forked call's ID depends on the packing
         keys["chunksize"] = 1 if self.after or uses_pid else keys.get("chunksize", "auto")
 

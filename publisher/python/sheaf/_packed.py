@@ -11,7 +11,7 @@ import gc
 import marshal
 import os
 import sys
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Sequence
 from importlib import import_module
 from typing import Any
 
@@ -22,7 +22,7 @@ from ._inert import Reach
 CALLS_PER_STEP = 64  # between two chances to save the task, while no rewind is needed
 MAX_IMPORTS = 32  # in one note; the next call reports the rest
 
-Make = Callable[[int], Generator[Any, None, int]]  # makes the call of a row, and returns its exit code
+Make = Callable[[int], Generator[Any, None, int]]  # makes a task's nth call, and returns its exit code
 
 _rewind = import_module("_rewind")
 _streams: tuple[Any, Any] = sys.__stdout__, sys.__stderr__
@@ -34,15 +34,15 @@ def run(call: Call) -> Iterator[Any]:
     _streams[1].reconfigure(line_buffering=False)
     loaded = call.preload(batch.shared)
 
-    def make(number: int) -> Generator[Any, None, int]:
-        batch.select(number)
+    def make(place: int) -> Generator[Any, None, int]:
+        batch.select(place)
         return call.make()
 
     failed = yield from _isolated(make, batch.numbers, call, Reach(loaded) if batch.only_literals() else None)
     batch.finish(failed)
 
 
-def _isolated(make: Make, numbers: range, call: Call, reach: Reach | None) -> Generator[Any, None, int]:
+def _isolated(make: Make, numbers: Sequence[int], call: Call, reach: Reach | None) -> Generator[Any, None, int]:
     """Makes the calls, and returns how many failed."""
     done = failed = 0
     while done < len(numbers):
@@ -70,14 +70,14 @@ def _isolated(make: Make, numbers: range, call: Call, reach: Reach | None) -> Ge
                 _rewind.rewind(marshal.dumps((done, failed, None, imports, marked)), marked)
                 yield None
 
-        code = yield from make(numbers[done])
+        code = yield from make(done)
         while done + 1 < len(numbers) and reach and reach.untouched():
             _batch.end(numbers[done], code, _streams)
             done, failed = done + 1, failed + (code != 0)
             if done % CALLS_PER_STEP == 0:
                 yield done / len(numbers)
             call.draws = "random" in sys.modules  # such a function has no other way to chance or the clock
-            code = yield from make(numbers[done])
+            code = yield from make(done)
         atexit._run_exitfuncs()
         _batch.flush(_streams)
         if _rewind.writing():
