@@ -15,7 +15,7 @@ from typing import Any, TypeVar, overload
 
 from . import _call, _dask, _stack
 from ._environment import Environment
-from ._errors import Error, called_by
+from ._errors import Error, Unchecked, called_by
 from ._followed import Followed
 from ._futures import Batches, calls_of
 from ._installed import canonical
@@ -26,6 +26,7 @@ from ._program import call
 from ._reach import reach_flag
 from ._rounds import Run
 from ._rounds_job import START, RoundsJob
+from ._statement import Statement
 from ._stream import MAX_JOBS, Function, Stream, Tasks
 from ._table import Table
 
@@ -52,8 +53,8 @@ def connect(
     `account` is your key file. It defaults to the `sheaf` command's key, which is created if necessary.
     `timeout` is how many seconds to wait for the cluster. For other keywords, see `Cluster.options`.
 
-    `sample` is how many of each job's tasks this machine recomputes to certify the results (by default,
-    $SHEAF_SAMPLE or 3 %). With "off", results arrive at once, on the volunteers' word.
+    `sample` is how many of each job's calls this machine recomputes to check the results (by default, $SHEAF_SAMPLE
+    or 3 %). With "off", results arrive at once, on the volunteers' word, and Unchecked is never raised.
     """
     server = server or os.environ.get("SHEAF_SERVER")
     if not server:
@@ -206,11 +207,12 @@ class Cluster(Executor):
         in_flight: int = 1000,
         jobs: int = 500,
         state: dict[str, Any] | None = None,
-    ) -> None:
+    ) -> Statement:
         """Runs tasks of a job file, calls `function` with each final Result, and runs the tasks that it returns.
 
-        A task is a dictionary of parameters, and the job file has no `split`. The call returns when no task is left.
-        Up to `in_flight` tasks run at a time, in up to `jobs` jobs. Tasks that share a job end together.
+        A task is a dictionary of parameters, and the job file has no `split`. When no task is left, the call returns
+        the Statement for all results. Up to `in_flight` tasks run at a time, in up to `jobs` jobs. Tasks that share a
+        job end together.
 
         If the process ends, call this again with the same `directory`. No task is lost or submitted twice, but a call
         of `function` that was cut short is repeated. `state` is a dictionary of JSON values that the function may
@@ -228,7 +230,8 @@ class Cluster(Executor):
         stream = Stream(Path(directory).absolute())
         with contextlib.closing(stream.db):
             stream.open(first, "a cluster" if self._server else "this machine", state)
-            stream.run(os.fspath(job_file), self._server or [f"--cores={cores}"], function, state, in_flight, jobs)
+            flags = self._server or [f"--cores={cores}"]
+            return stream.run(os.fspath(job_file), flags, function, state, in_flight, jobs)
 
     def _give(self, job: Job, values: Mapping[str, Any]) -> None:
         """Only the cluster that has a job can wait for it. Results from elsewhere are waited for here."""
@@ -354,7 +357,8 @@ class Cluster(Executor):
         self._batches.shutdown(wait, cancel_futures)
         for table in self._running if wait else ():
             if not table.done():
-                table.wait()
+                with contextlib.suppress(Unchecked):  # that is for whoever reads the results
+                    table.wait()
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         self.shutdown(wait=kind is None, cancel_futures=kind is not None)  # an error must not wait for hours

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import errno
 import json
 import re
@@ -13,6 +14,7 @@ from types import BuiltinFunctionType
 from typing import Any
 
 from . import _decoder
+from ._statement import Statement
 
 
 class Error(Exception):
@@ -26,6 +28,22 @@ class Error(Exception):
     def __init__(self, *args: object, code: str | None = None) -> None:
         super().__init__(*args)
         self.code = code or self.code
+
+
+class Unchecked(Error):
+    """Your results have arrived, but nobody could check them."""
+
+    __module__ = "sheaf"
+
+    code = "unchecked"
+    statement = Statement()
+    results: Any = None
+    """What the call would have returned."""
+
+    def _carrying(self, results: Any) -> Unchecked:
+        error = copy.copy(self)
+        error.results = results
+        return error
 
 
 class CannotTravel(Error, TypeError):

@@ -13,6 +13,7 @@ from typing import Any
 
 from . import _stack, _task
 from ._environment import Environment
+from ._errors import Unchecked
 from ._job import Job
 from ._luggage import name_of
 from ._table import Table
@@ -97,13 +98,15 @@ class Batches:
     def _deliver(self, job: Job, futures: list[Future[Any]]) -> None:
         lost: Exception = concurrent.futures.CancelledError("the job was cancelled")
         try:
-            table = self._start(job)
-            table._await_sample()  # a future cannot take its result back
-            for row in table:
+            for row in self._start(job):
                 if row.ok:
                     futures[row.index].set_result(row.result())
                 else:
                     futures[row.index].set_exception(row.exception())
+        except Unchecked as error:
+            lost = error._carrying(None)
+            for row in error.results or ():
+                futures[row.index].set_exception(error._carrying(row.result()) if row.ok else row.exception())
         except Exception as error:  # noqa: BLE001 - whoever waits for a future hears of it
             lost = error
         for future in futures:

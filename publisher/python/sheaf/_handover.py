@@ -21,7 +21,6 @@ class Handover:
 
     def __iter__(self) -> Iterator[Row]:
         """Yields every step's row."""
-        self._table._await_sample()  # the other library cannot take a result back
         missing = len(self._table)
         for row in self._table:
             missing -= 1

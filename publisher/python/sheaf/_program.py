@@ -7,7 +7,6 @@ import contextlib
 import functools
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -18,7 +17,8 @@ from collections.abc import Callable, Generator
 from importlib import metadata
 from typing import Any
 
-from ._errors import Error
+from . import _statement
+from ._errors import Error, Unchecked
 from ._installed import imported, search_path
 
 # The table of a function's parameters. Notes about it guess at typing mistakes, but nobody typed it.
@@ -27,6 +27,10 @@ OWN_TABLE = "sheaf-calls.csv"
 # On Ubuntu, only the programs that this profile names may run environments. See deploy/sheaf.apparmor.
 APPARMOR_PROFILE = "/etc/apparmor.d/sheaf"
 SYSTEM_PROGRAMS = ("/usr/bin/sheaf", "/usr/local/bin/sheaf")
+
+# How the notes begin that give a statement. They wait until its figures have come.
+STATEMENT_NOTES = ("sheaf: Sample on this machine:", "sheaf: The results are")
+SAMPLE_OFF = "--sample=off"
 
 _said_once: set[str] = set()
 
@@ -98,21 +102,13 @@ def _stop(process: subprocess.Popen[str]) -> None:
         process.wait()
 
 
-def _error(report: dict[str, Any]) -> Error:
-    """Converts a command's error. The job file's name and lines are left out, since the user never sees that file."""
-    lines = [mistake["text"] for mistake in report.get("mistakes", ())] or [report["error"]]
-    if report.get("code") == "job_file":
-        lines.append("In Python, set the keys of a job file with cluster.options(KEY=VALUE).")
-    return Error("\n".join(lines), code=report.get("code"))
-
-
 class Command:
     """A running command. Iterating gives the JSON that it prints, and raises what it refuses."""
 
-    def __init__(
-        self, *args: str, before_note: Callable[[str], None] | None = None, follows: bool = True, fed: bool = False
-    ) -> None:
-        self._before_note, self._follows, self._fed = before_note, follows, fed
+    def __init__(self, *args: str, before_note: Callable[[str], None] | None = None, fed: bool = False) -> None:
+        self.statement = _statement.Statement()  # the latest that it has printed
+        self._statement_note = ""
+        self._before_note, self._fed = before_note, fed
         if args[1] in ("show", "cancel"):  # they take every other flag of a connection
             args = tuple(arg for arg in args if not arg.startswith("--sample="))
         program, variables = _launch()
@@ -147,33 +143,53 @@ class Command:
                 line = line[os.write(self._process.stdin.fileno(), line) :]
 
     def _pass_on(self) -> None:
-        """Notes go through sys.stderr, which is what a notebook shows."""
         for line in self._process.stderr or ():
             self._said.append(line)
-            if self.stop.alive and OWN_TABLE not in line and self._is_news(line):
-                with contextlib.suppress(OSError, ValueError):  # closed
-                    if self._before_note:
-                        self._before_note(line)
-                    sys.stderr.write(line)
+            if line.startswith(STATEMENT_NOTES):
+                self._statement_note = line
+            elif self.stop.alive and OWN_TABLE not in line and line not in _said_once:
+                self._say(line)
 
-    def _is_news(self, line: str) -> bool:
-        """Only a job's follower reports its sample. Jobs without a progress bar report each kind of outcome once."""
-        if "Sample on this machine:" not in line:
-            return line not in _said_once
-        kind = line if self._before_note else re.sub(r"job \w+|[\d,.]+", "", line)
-        if not self._follows or kind in _said_once:
-            return False
-        _said_once.add(kind)
-        return True
+    def _say(self, line: str) -> None:
+        """Notes go through sys.stderr, which is what a notebook shows."""
+        with contextlib.suppress(OSError, ValueError):  # closed
+            if self._before_note:
+                self._before_note(line)
+            sys.stderr.write(line)
+
+    def announce(self, always: bool) -> None:
+        """Prints the statement, always or if it is the weakest so far. The command's own note may say more."""
+        if self.statement.state == "pending":
+            return
+        weakest = _statement.record(self.statement)
+        if (weakest or always) and self.statement.state != "local":
+            note = self._statement_note if self.statement.checked else ""
+            self._say(note or f"sheaf: The results are {self.statement}.\n")
+
+    def _error(self, report: dict[str, Any]) -> Error:
+        code, remedy = report.get("code"), 'use sheaf.connect(sample="off")'
+        if code == "unchecked" and not self._fed:
+            remedy += ", or catch sheaf.Unchecked and read its results"
+        text = report["error"].replace("add --sample off", remedy)
+        if code == "unchecked":
+            error = Unchecked(text)
+            error.statement = self.statement
+            return error
+        if code == "job_file" and not self._fed:  # the user never sees that file, unless it is a stream's
+            lines = [mistake["text"] for mistake in report.get("mistakes", ())] or [text]
+            text = "\n".join([*lines, "In Python, set the keys of a job file with cluster.options(KEY=VALUE)."])
+        return Error(text, code=code)
 
     def __iter__(self) -> Generator[Any, None, None]:
         with self._process as process:
             try:
                 for line in process.stdout or ():
                     answer = json.loads(line)
-                    if isinstance(answer, dict) and answer.get("ok") is False and "error" in answer:
-                        # Only a stream is fed, and its job file is the user's own.
-                        raise Error(answer["error"], code=answer.get("code")) if self._fed else _error(answer)
+                    report = answer if isinstance(answer, dict) else {}
+                    if "statement" in report:
+                        self.statement = _statement.from_json(report["statement"])
+                    if report.get("ok") is False and "error" in report:
+                        raise self._error(report)
                     yield answer
                 process.wait()
                 self._relay.join()  # stopping would drop the last notes
@@ -186,4 +202,4 @@ class Command:
 
 def call(*args: str) -> Any:
     """Runs a command to its end, and returns the last value that it printed."""
-    return [{}, *Command(*args, follows=False)][-1]
+    return [{}, *Command(*args)][-1]

@@ -11,8 +11,9 @@ from typing import Any
 from . import _call, _decoder, _values
 from ._columns import data_frame
 from ._errors import Error, Stopped
-from ._followed import Followed, Plot
+from ._followed import Followed, Plot, delivers
 from ._job import Job
+from ._program import call
 from ._row import printable, report_losses
 from ._stop import reduced
 
@@ -33,17 +34,7 @@ class Round(Mapping[str, Any]):
 
     def result(self) -> Any:
         """Returns the state after this round, fetching it on every call."""
-        run = self._run
-        folders = [] if run._server else sorted(Path(run.id).glob(f"steps/*/{self.number:05}"))
-        text = reduced(str(folders[-1]) if folders else self._job, run._server, _call.STATE)
-        if _values.HEADER not in text:
-            raise Error(
-                f"round {self.number} of {run.name} produced no Python state; download its files with sheaf job fetch"
-            )
-        losses: list[str] = []
-        state = _decoder.loads(text, run._classes, losses)
-        report_losses(losses)
-        return state
+        return self._run._state_after(self)
 
     def __getitem__(self, name: str) -> Any:
         return self._cells[name]
@@ -102,8 +93,37 @@ class Run(Followed):
             text += f", {self.state}"
         return text, done, most
 
+    @delivers
+    def _state_after(self, round: Round) -> Any:
+        folders = [] if self._server else sorted(Path(self.id).glob(f"steps/*/{round.number:05}"))
+        text = reduced(str(folders[-1]) if folders else round._job, self._server, _call.STATE)
+        if _values.HEADER not in text:
+            raise Error(
+                f"round {round.number} of {self.name} produced no Python state; download its files with sheaf job fetch"
+            )
+        losses: list[str] = []
+        state = _decoder.loads(text, self._classes, losses)
+        report_losses(losses)
+        return state
+
+    @delivers
+    def _checked(self, rounds: list[Round]) -> list[Round]:
+        """Returns the rounds once they are checked. The statement of the last one covers those before it."""
+        if self._provisional and rounds and (self.state == "done" or self._leaves_doubt(rounds[-1])):
+            self.wait()
+        return rounds
+
+    def _leaves_doubt(self, round: Round) -> bool:
+        """Checks a round. If it may have errata, only the run's own verdict tells whether its numbers stand."""
+        try:
+            return "with_errata" in call("job", "watch", round._job, *self._server)["statement"]
+        except Error as error:
+            if error.code != "tasks_failed":
+                raise
+            return True
+
     def __iter__(self) -> Iterator[Round]:
-        """Yields each round in order, as soon as it has ended."""
+        """Yields each round in order, as soon as it has ended and is checked."""
         read = 0
 
         def more() -> bool:
@@ -113,31 +133,39 @@ class Run(Followed):
             self._wait_for(more)
             if not more():
                 return
-            yield self._rounds[read]
-            read += 1
+            arrived = self._checked(self._rounds[read:])
+            yield from arrived
+            read += len(arrived)
 
+    @delivers
     def rounds(self, *, wait: bool = True) -> list[Round]:
         """Returns all rounds. With `wait=False`, returns the rounds finished so far, even if the run has stopped."""
-        return list((self.wait() if wait else self)._rounds)
+        if wait or self.statement.state == "refuted":
+            return self._checked(list(self.wait()._rounds))  # waiting does not check a run that was cancelled
+        return list(self._rounds)
 
+    @delivers
     def result(self, timeout: float | None = None) -> Any:
         """Returns the state after the last round. Raises Stopped if the run was cancelled or cannot continue."""
         if self.wait(timeout).state != "done":
             raise Stopped(f"{self.name} did not finish. Repeat the call to resume after the last finished round.")
         if not self._rounds:
             raise Error(f"{self.name} produced no Python state; download its files with sheaf job fetch")
-        return self._rounds[-1].result()
+        return self._state_after(self._rounds[-1])
 
+    @delivers
     def curve(self, *, wait: bool = True) -> dict[str, list[Any]]:
         """Returns a dictionary of lists: one for "round", and one for each number that `combine` reported."""
         rounds = self.rounds(wait=wait)
         names = dict.fromkeys(["round", *(name for round in rounds for name in round)])
         return {name: [round.get(name) for round in rounds] for name in names}
 
+    @delivers
     def to_pandas(self, *, wait: bool = True) -> Any:
         """Returns the curve as a DataFrame, with a row for each round."""
         return data_frame(self.curve(wait=wait))
 
+    @delivers
     def plot(
         self, y: str = "", *, log: str = "", path: str | os.PathLike[str] | None = None, wait: bool = True
     ) -> Plot:

@@ -9,7 +9,7 @@ from typing import Any
 
 from . import _values
 from ._errors import Stopped
-from ._program import call
+from ._program import SAMPLE_OFF, call
 from ._row import Row, printable
 
 # These replace the remedies that the sheaf program gives in terms of job files.
@@ -45,7 +45,7 @@ def explained(id: str, server: Sequence[str], told: Mapping[str, Any]) -> Stoppe
         else:
             jobs = [round["job"] for step in chain["steps"] for round in step["rounds"]]
         if jobs:
-            text = f"{text}\n\n{_failure(jobs[-1], server)}".rstrip()
+            text = f"{text}\n\n{_failure(jobs[-1], server and [*server, SAMPLE_OFF])}".rstrip()
     error = Stopped(text)
     error.cause = cause
     return error

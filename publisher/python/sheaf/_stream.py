@@ -19,6 +19,7 @@ from . import _values
 from ._errors import Error
 from ._program import Command
 from ._row import Row
+from ._statement import Statement
 
 FORMAT = 1
 MAX_JOBS = 4096  # of the sheaf command
@@ -174,21 +175,22 @@ class Stream:
 
     def run(
         self, file: str, flags: list[str], function: Function, state: dict[str, Any], in_flight: int, jobs: int
-    ) -> None:
-        if not self.first and not self.db.execute("SELECT 1 FROM tasks").fetchone():
-            return
+    ) -> Statement:
         command = Command("job", "stream", *flags, "--", file, str(self.directory / "jobs"), *self.columns, fed=True)
         outcomes = iter(command)
         try:
             if self.first:
                 self._begin(command, outcomes, state)
+            else:  # the answer has the statement so far
+                command.send({"check": True})
+                next(outcomes)
             earlier = self.db.execute("SELECT DISTINCT job FROM tasks WHERE job IS NOT NULL").fetchall()
             running = {job: self._send(command, job, again=True) for (job,) in earlier}
             while True:
                 for job in self._new_jobs(in_flight - sum(running.values()), jobs - len(running)):
                     running[job] = self._send(command, job, again=False)
                 if not running:
-                    return
+                    return command.statement
                 outcome = next(outcomes)
                 job = outcome["number"]
                 if running.pop(job) > 1 and outcome.get("invalid"):
@@ -199,3 +201,4 @@ class Stream:
         finally:
             command.stop()
             outcomes.close()
+            command.announce(always=True)

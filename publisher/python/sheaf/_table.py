@@ -15,14 +15,14 @@ from . import _values
 from ._columns import columns_of, data_frame, write_csv
 from ._errors import Error, warn
 from ._files import WrittenFiles
-from ._followed import Followed, Plot
+from ._followed import Followed, Plot, delivers
 from ._job import Job
 from ._program import Command, call
 from ._row import Row, printable, report_losses
 
 SHOWN = 10  # rows, where a table is printed
 MAX_RETRIES = 8  # of lost calls; three are enough to give each call a task of its own
-HOLD = 30.0  # seconds for which a loop over a running job leaves each row to the sample
+HOLD = 30.0  # seconds for which a row of a running job is left to the sample, before it counts as early or failed
 
 
 class Table(Followed):
@@ -46,7 +46,6 @@ class Table(Followed):
         self._shared = job.shared if job else 0
         self._in_parts = False  # whether some rows come from other jobs, or will
         self._calls_in_first_task = 0
-        self._provisional = bool(server) and "--sample=off" not in server
         self._warned = False
         self._renamed: set[str] = set()  # the results whose new title has been reported
         self._rows: dict[int, Row] = {}
@@ -77,7 +76,9 @@ class Table(Followed):
                 elif "index" in line or "tasks" not in line:
                     lost.pop(line.get("index"), None)
                     yield line
-                elif not (lost and left and line["state"] == "done" and self._retry()):
+                elif lost and left and line["state"] == "done" and self._retry():
+                    break  # the next command's verdict covers these rows too
+                else:
                     yield from (*lost.values(), line)
                     lost.clear()
             if not lost:
@@ -177,20 +178,26 @@ class Table(Followed):
         return self._rows[index] if index in self._rows else self._row({"index": index, "state": "waiting"})
 
     def _in_order(self, deadline: float | None = None) -> Iterator[Any]:
-        given: list[Row] = []
-        for index in range(len(self)):
-            if index == len(self) - 1:  # not after the last result, since zip() may never ask for more
-                self._await_sample(given, deadline)
-            given.append(self._at(index, deadline))
-            yield given[-1].result()
+        yield from self._checked_results(deadline)
         if self._progress:
             self._progress.end(*self._standing())
+
+    @delivers
+    def _checked_results(self, deadline: float | None) -> Iterator[Any]:
+        self._await_sample(deadline=deadline)
+        return (self._at(index, deadline).result() for index in range(len(self)))
 
     def __len__(self) -> int:
         return self._tasks
 
     def __iter__(self) -> Iterator[Row]:
-        """Yields each row once. Rows of a long job come before its sample, and the loop raises if any were wrong."""
+        """Yields each row once. On a cluster, the first comes when the job is checked, unless the sample is off."""
+        if self._provisional:
+            self.wait()
+        yield from self.early_rows()
+
+    def early_rows(self) -> Iterator[Row]:
+        """Yields the rows of a long job before they are checked. The loop ends with an error if any were wrong."""
         given: dict[int, Row] = {}
         read = 0
 
@@ -199,7 +206,7 @@ class Table(Followed):
 
         while True:
             self._wait_for(more)
-            if len(given) == len(self) - 1:  # as in _in_order
+            if len(given) == len(self) - 1:  # not after the last row, since zip() may never ask for more
                 self._await_sample(list(given.values()))
             if read == len(self._arrived):
                 break
@@ -214,6 +221,7 @@ class Table(Followed):
     def __getitem__(self, key: int) -> Row: ...
     @overload
     def __getitem__(self, key: str) -> list[Any]: ...
+    @delivers
     def __getitem__(self, key: int | str) -> Row | list[Any]:
         """Returns a row by task index, or a column by name."""
         if isinstance(key, str):
@@ -221,13 +229,18 @@ class Table(Followed):
         self._await_sample()
         return self._at(range(len(self) or len(self.wait()))[key])  # a job that waits for others has no tasks yet
 
+    @delivers
     def rows(self, *, wait: bool = True) -> list[Row]:
         """Returns all rows in task order. With `wait=False`, returns the rows so far, which a sample may replace."""
-        if wait:
+        if wait or self.statement.state == "refuted":
             return [self._at(index) for index in range(len(self.wait()))]
+        return self._rows_so_far()
+
+    def _rows_so_far(self) -> list[Row]:
         with self._changed:
             return [row for _, row in sorted(self._rows.items()) if row.state != "waiting"]
 
+    @delivers
     def results(self) -> list[Any]:
         """Returns all results in task order. Raises the TaskError of the first failed task."""
         for index in range(len(self)):
@@ -253,12 +266,14 @@ class Table(Followed):
             warn(f"the result {name!r} is in the column {renamed[name]!r}, because {why}")
         return columns
 
+    @delivers
     def to_pandas(self, *, wait: bool = True) -> Any:
         """Returns a DataFrame of parameters and results, with "exit" and "error" columns if any task failed."""
         import_module("pandas")  # if it is missing, say so before the wait
         rows = self._exported(wait)
         return data_frame(self._columns(rows), [row.index for row in rows])
 
+    @delivers
     def to_csv(self, path: str | os.PathLike[str], *, wait: bool = True) -> None:
         """Writes a CSV file with the same columns as `to_pandas`."""
         os.stat(Path(path).parent)  # a wrong folder is told before the wait
@@ -267,6 +282,7 @@ class Table(Followed):
                 raise ValueError(f"{os.fspath(path)} is an input of this job; write the table to another file")
         write_csv(path, self._columns(self._exported(wait)))
 
+    @delivers
     def plot(
         self,
         x: str = "",
@@ -286,7 +302,7 @@ class Table(Followed):
         return self._plot({**named, "log": log}, path)
 
     def _preview(self) -> tuple[str, list[list[str]]]:
-        rows = self.rows(wait=False)
+        rows = self._rows_so_far()
         cut = len(rows) > SHOWN
         columns = self._columns(rows[: SHOWN // 2] + rows[-SHOWN // 2 :] if cut else rows)
         lines = [[_short(cell) for cell in line] for line in (columns, *zip(*columns.values()))]

@@ -30,6 +30,11 @@ def scramble_messages(monkeypatch):
     monkeypatch.setattr(sheaf._program, "json", scrambling)
 
 
+@pytest.fixture(autouse=True)
+def forget_statements(monkeypatch):
+    monkeypatch.setattr(sheaf._statement, "_weakest", None)
+
+
 @pytest.fixture(scope="session")
 def native_command():
     with native.command() as command:

@@ -12,10 +12,20 @@ import os
 import signal
 import subprocess
 import sys
+import types
 from importlib import import_module
 from pathlib import Path
 
 PATIENCE = 120  # seconds for a task
+
+
+class Finished(list):
+    """The lines of a command that has ended."""
+
+    statement = types.SimpleNamespace(state="local")
+
+    def announce(self, always):
+        pass
 
 
 @contextlib.contextmanager
@@ -37,7 +47,7 @@ def command():
                 args = [arg.format(**row, index=index) for arg in keys["args"]]
                 print(json.dumps([str(folder), args]), file=worker.stdin, flush=True)
                 lines.append({"index": index, **json.loads(worker.stdout.readline())})
-            return [*lines, {"tasks": len(lines), "state": "done"}]
+            return Finished([*lines, {"tasks": len(lines), "state": "done"}])
 
         yield run
 

@@ -1,7 +1,9 @@
 """The sample that certifies a job, on a real cluster whose volunteers lie."""
 
+import concurrent.futures
 import os
 import signal
+import time
 
 import pytest
 from test_cluster import PATIENCE, Machines, until
@@ -37,9 +39,8 @@ def all_machines(tmp_path_factory):
 
 
 @pytest.fixture
-def connect(all_machines, request, monkeypatch):
+def connect(all_machines, request):
     """Connects with a new account, since a conviction holds for all jobs of one publisher."""
-    monkeypatch.setattr(sheaf._program, "_said_once", set())
     return lambda **options: sheaf.connect(account=f"{request.node.name}.key", **options)
 
 
@@ -63,13 +64,18 @@ def test_everybody_lies(connect):
         table.results,
         lambda: table[0],
         lambda: next(iter(table)),
+        lambda: table.rows(wait=False),
         run.result,
+        lambda: next(iter(run)),
+        lambda: run.curve(wait=False),
     ):
         with pytest.raises(sheaf.Error) as caught:
             read()
         assert caught.value.code == "check_failed"
         assert "may still be running" not in str(caught.value)
     assert table.state == run.state == "stopped"
+    assert table.statement.state == run.statement.state == sheaf.weakest_statement().state == "refuted"
+    table.cancel()
 
 
 def test_wrong_results_are_replaced(all_machines, connect, capsys, monkeypatch):
@@ -95,7 +101,7 @@ def test_the_sample_is_reported_once(all_machines, connect, capsys):
         assert (said.count(SAMPLE_LINE), said.count("2 of 4 tasks were recomputed")) == (1, 1)
 
     assert [cluster.submit(square, n).result(PATIENCE) for n in range(4)] == SQUARES
-    assert capsys.readouterr().err.count(SAMPLE_LINE) == 1
+    assert capsys.readouterr().err.count(SAMPLE_LINE) == 0  # their statements are stronger
 
     run = cluster.rounds(lambda state, n: state + n, lambda state, results: sum(results), start=1, rounds=2, n=[1, 2])
     assert [round.result() for round in run] == [5, 13]
@@ -111,12 +117,12 @@ def test_a_bad_size_is_refused(connect):
 def test_zip_hears_of_a_withdrawn_row(connect):
     table = connect().map(square, n=range(2), chunksize=1).wait(PATIENCE)
     with pytest.raises(sheaf.Error, match="1 of the rows"):
-        for _, row in zip(range(2), table):
+        for _, row in zip(range(2), table.early_rows()):
             table._read({"index": row.index, "state": "waiting"})
 
 
 # This test comes last, since the volunteers hear of the cancellation only minutes later.
-def test_a_loop_need_not_wait_for_the_end(connect, monkeypatch):
+def test_only_early_rows_come_before_the_check(connect, monkeypatch):
     def endless_unless_first(n):
         while n:
             pass
@@ -125,11 +131,15 @@ def test_a_loop_need_not_wait_for_the_end(connect, monkeypatch):
     monkeypatch.setattr(sheaf._table, "HOLD", 0.1)
     table = connect(limits={"work": "100T"}).map(endless_unless_first, n=range(2), chunksize=1)
     until(lambda: table.rows(wait=False))  # tasks start in any order, so each volunteer needs a core for both
-    rows = iter(table)
+    first = concurrent.futures.ThreadPoolExecutor().submit(next, iter(table))
+    rows = table.early_rows()
     assert next(rows).result() == "found"
-    assert table.state == "running"
+    with pytest.raises(concurrent.futures.TimeoutError):
+        next(table._in_order(time.monotonic() + 1))
+    assert table.state == "running" and not first.done()
 
     table.cancel()
+    assert first.result(PATIENCE).result() == "found" and table.statement.checked
     table._read({"index": 0, "state": "waiting"})  # what a conviction does
     with pytest.raises(sheaf.Error, match="1 of the rows") as caught:
         next(rows)

@@ -40,7 +40,8 @@ def advance(result):
 
 cluster = sheaf.connect() if "SHEAF_SERVER" in os.environ else sheaf.local(2)
 first = [dict(n=n, step=1, start=None) for n in range(1, {TRAJECTORIES + 1})]
-cluster.stream("job.yaml", first, advance, directory="stream", in_flight=5, jobs=3, state=state)
+statement = cluster.stream("job.yaml", first, advance, directory="stream", in_flight=5, jobs=3, state=state)
+assert statement.state == "local" or statement.checked and statement.units == state["calls"], statement
 print(json.dumps(state))
 """
 
@@ -150,13 +151,89 @@ def test_the_sample_comes_before_the_function(machines):
     assert [job["sample"]["state"] for job in machines.get("/v1/jobs")] == ["certified"] * 4
 
 
-def test_most_small_jobs_get_no_sample(machines):
+@pytest.fixture
+def cluster(machines):
     Path("job.yaml").write_text(JOB + "check: {replicate: 1}")
     machines.volunteer("a")
-    first = [{"n": n, "start": None} for n in range(20, 80)]
-    sheaf.connect().stream("job.yaml", first, lambda _: None, directory="s")
-    states = collections.Counter(job["sample"]["state"] for job in machines.get("/v1/jobs"))
-    assert 20 <= states["certified"] < 40 < sum(states.values()) == 60  # the first 20 tasks, and 3 % of the others
+    return sheaf.connect()
+
+
+def independent(tasks):
+    return [{"n": 20 + n, "start": None} for n in range(tasks)]
+
+
+def recomputed():
+    """Returns how many tasks the samples have computed."""
+    records = (json.loads(file.read_text()) for file in Path("sheaf/samples").glob("*.json"))
+    return sum(len(level.get("own") or ()) for record in records for level in (record.get("levels") or {}).values())
+
+
+def test_small_jobs_share_one_sample_and_one_statement(cluster, capsys):
+    statement = cluster.stream("job.yaml", independent(100), lambda _: None, directory="s")
+    assert statement.checked and statement.units == 100
+    assert 20 <= statement.sample == recomputed() < 75  # the first 20 tasks, and then 20/n of the others
+    assert capsys.readouterr().err.splitlines()[-1:] == [f"sheaf: The results are {statement}."]
+    assert cluster.stream("job.yaml", [], print, directory="s") == statement  # nothing is left to do
+
+
+def test_an_interrupted_stream_gives_its_statement_and_continues_it(cluster, capsys):
+    def stop_at_the_third(result):
+        if result.index == 3:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        cluster.stream("job.yaml", independent(5), stop_at_the_third, directory="s", in_flight=1)
+    assert capsys.readouterr().err.count("The results are") == 1 and sheaf.weakest_statement().units == 3
+    assert cluster.stream("job.yaml", [], lambda _: None, directory="s").units == 5
+
+
+def test_results_that_are_read_by_name_are_not_all_recomputed(cluster):
+    def advance(result):
+        job = json.loads((result.directory.parents[1] / "manifest.json").read_text())["job"]
+        if result["sum"] == 10:
+            ended.append(result.index)
+            return None
+        return [{"n": 1, "start": f"sheaf:{job}/{int(result.directory.name)}/out/sum"}]
+
+    ended = []
+    statement = cluster.stream("job.yaml", [{"n": 1, "start": None}] * 10, advance, directory="s")
+    assert len(ended) == 10 and statement.checked and statement.units == 100
+    assert statement.sample == recomputed() < 75
+
+
+def test_a_stream_from_before_there_were_statements(cluster):
+    def stop_at_the_third(result):
+        if result.index == 3:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        sheaf.connect(sample="off").stream("job.yaml", independent(5), stop_at_the_third, directory="s", in_flight=1)
+    os.remove("s/jobs/checks.ndjson")
+    seen = []
+    statement = cluster.stream("job.yaml", [], lambda result: seen.append(result.index), directory="s")
+    assert sorted(seen) == [3, 4, 5] and (statement.units, statement.sample) == (3, 3)  # the third is checked now
+
+
+def test_colluding_liars_cannot_pass_unnoticed(machines):
+    """They are honest at first, so the stream's rate has fallen when they begin to lie."""
+    for name in ("liar1", "liar2"):
+        machines.volunteer(name, "--lie", "100", "--lie-seed", "58", "--lie-from", "22")
+    wrong = []
+
+    def advance(result):
+        if result.ok and result["sum"] != result["n"]:
+            wrong.append(result.index)
+        return [{"n": result["n"] + 2, "start": None}] if result.ok and result["n"] < 80 else None
+
+    try:
+        statement = sheaf.connect().stream("job.yaml", independent(2), advance, directory="s")
+    except sheaf.Error as error:
+        assert error.code == "check_failed" and sheaf.weakest_statement().state == "refuted"
+        with pytest.raises(sheaf.Error) as again:
+            sheaf.connect().stream("job.yaml", [], print, directory="s")
+        assert again.value.code == "check_failed"
+    else:  # the first lies were caught, and their tasks were handed on as failed
+        assert not wrong and 20 <= statement.units < 60
 
 
 def test_a_cancelled_job_is_handed_on_as_failed(machines):
