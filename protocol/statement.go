@@ -3,6 +3,7 @@ package protocol
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -33,7 +34,7 @@ type Statement struct {
 	Sample      uint64  `json:"sample,omitempty"`         // units that were drawn at random, recomputed, and match
 	WrongAtMost uint64  `json:"wrong_at_most"`            // units, at 95 % confidence for the whole statement
 	Rate        float64 `json:"rate,omitempty"`           // the least chance that a unit had of being drawn, in several jobs
-	Round       uint8   `json:"failed_samples,omitempty"` // how many samples have contained a wrong result
+	Failed      uint8   `json:"failed_samples,omitempty"` // how many samples have contained a wrong result
 	Targeted    uint64  `json:"targeted,omitempty"`       // further units that match: disputed, extreme or read by other jobs
 	Disputed    uint64  `json:"disputed,omitempty"`       // tasks with dissenting results that were not recomputed
 
@@ -71,6 +72,19 @@ func (s *Statement) Grade() {
 	if s.Unchecked == 0 && 100*s.WrongAtMost <= CertifiedPercent*s.Size() {
 		s.State = SampleCertified
 	}
+}
+
+// maxUnits keeps percentages from overflowing.
+const maxUnits = 1 << 50
+
+// Valid reports whether a statement from outside has a known state, and figures that support it.
+func (s Statement) Valid() bool {
+	if !s.Checked() {
+		return slices.Contains([]string{SampleUncertified, SamplePending, SampleRefuted, SampleLocal}, s.State)
+	}
+	graded := s
+	graded.Grade()
+	return s.Size() <= maxUnits && max(s.Sample, s.WrongAtMost) <= s.Size() && (s.Is(SampleSpotChecked) || graded == s)
 }
 
 // String returns the statement as a clause that can follow "the job is" or "the results are". The caller must make it

@@ -7,27 +7,12 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// maxUnits bounds the units of a stored statement, so that its percentages cannot overflow.
-const maxUnits = 1 << 50
-
 // checkStatement refuses a stored statement that no sample can have produced. s may be nil.
 func checkStatement(s *protocol.Statement) error {
-	if s == nil {
+	if s == nil || s.Valid() {
 		return nil
 	}
-	switch s.State {
-	case protocol.SampleUncertified, protocol.SamplePending, protocol.SampleRefuted, protocol.SampleLocal:
-		return nil
-	}
-	if !s.Checked() {
-		return fmt.Errorf("%w: the statement has the unknown state %q", ErrManifest, clip(s.State))
-	}
-	graded := *s
-	graded.Grade()
-	if s.Size() > maxUnits || max(s.Sample, s.WrongAtMost) > s.Size() || s.Is(protocol.SampleCertified) && graded != *s {
-		return fmt.Errorf("%w: the statement's figures do not support the state %s", ErrManifest, s.State)
-	}
-	return nil
+	return fmt.Errorf("%w: the statement's figures do not support the state %q", ErrManifest, clip(s.State))
 }
 
 // printableStatement returns a copy of a stored statement that is safe to show on a terminal.

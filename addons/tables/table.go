@@ -13,7 +13,6 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
-	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -97,17 +96,12 @@ func (c *TableCommand) ofChainFolder(p *Printer) error {
 	return c.printFolder(p, t, author, "The chain "+f.Manifest.Name, f.Manifest.State)
 }
 
-// printFolder prints a directory's table with its statement. It first samples the user's own results, if nobody has.
+// printFolder prints a directory's table with its stored statement.
 func (c *TableCommand) printFolder(p *Printer, t table.Table, author task.Key, name, state string) error {
-	owed, says := c.Owes(author), "According to the directory, the results are "+t.Statement.String()+"."
-	if owed && t.Statement.Is(protocol.SampleUncertified) {
-		report, err := referee.New(nil, referee.Config{Say: p.a.Warn}).CheckFolder(p.a.Context, c.Job)
-		if err != nil {
-			return err
-		}
-		t.Statement, says = report.Statement, report.String()
+	if t.Statement.Is(protocol.SampleUncertified) {
+		t.Statement.Why = "the directory records no sample. sheaf job fetch draws one, and so does sheaf verify with --sample N"
 	}
-	verdict := publisher.Verdict(t.Statement, owed)
+	verdict := publisher.Verdict(t.Statement, c.Owes(author))
 	if err := withhold(verdict, c.Sample < 0); err != nil {
 		return err
 	}
@@ -117,7 +111,7 @@ func (c *TableCommand) printFolder(p *Printer, t table.Table, author task.Key, n
 	}
 	p.a.Print(&p.Report)
 	if verdict == nil && !t.Statement.Is(protocol.SampleLocal) {
-		p.Say("%s", says)
+		p.Say("According to the directory, the results are %s.", t.Statement)
 	}
 	return verdict
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/lab/sweeptest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -99,7 +100,7 @@ func TestGatheringACancelledSweepAndItsContinuation(t *testing.T) {
 				return err
 			}
 			var g tables.Gatherer
-			g.Sweep(a, s, rows, task.JobID{}, "", "files")
+			g.Sweep(a, s, rows, referee.Report{}, task.JobID{}, "", "files")
 			return g.Show(a.Say)
 		}), "3 new files", "the files of 2 tasks of a cancelled job", "exit 0")
 		for _, n := range []string{"1", "2", "3"} {

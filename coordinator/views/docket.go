@@ -136,13 +136,13 @@ func sampleView(v *state.State, j *state.Job, spec *task.JobSpec) *protocol.Stat
 		return nil
 	}
 	out := new(protocol.Unsampled(spec))
-	out.Round = uint8(v.Stage(j.Stages[0]).Sampling.Round)
+	out.Failed = uint8(v.Stage(j.Stages[0]).Sampling.Round)
 	for _, id := range j.Stages {
 		st := v.Stage(id)
 		out.Errata = out.Errata || v.Trust.Errata(id) > 0
 		switch c := st.Sampling.Certificate; {
 		case c != nil && c.Refuted, st.Sampling.Doubted && (c == nil || c.Sample == 0):
-			return &protocol.Statement{State: protocol.SampleRefuted, Tasks: out.Tasks, WrongAtMost: out.Tasks, Round: out.Round, Proof: out.Proof}
+			return &protocol.Statement{State: protocol.SampleRefuted, Tasks: out.Tasks, WrongAtMost: out.Tasks, Failed: out.Failed, Proof: out.Proof}
 		case c == nil && st.Level == 0 && j.State == state.JobRunning && !v.StageReleased(id):
 			out.State = protocol.SamplePending
 		case c == nil || c.Sample == 0:

@@ -93,7 +93,7 @@ func TestAnAbsentPublisherGetsErrataOrARefutation(t *testing.T) {
 	s := example(t, "fetched/honest")
 	s.Hosts, s.Groups = 10, []Group{ring(0.2, nil)}
 	_, r := run(t, s)
-	if got := r.Statement; !r.Certified || !got.Errata || got.Round != 1 || got.Sample != 45 || r.Errata == 0 || r.Wrong > 0 || r.HonestStruck > 0 {
+	if got := r.Statement; !r.Certified || !got.Errata || got.Failed != 1 || got.Sample != 45 || r.Errata == 0 || r.Wrong > 0 || r.HonestStruck > 0 {
 		t.Errorf("seed %d, two of ten lie: got %+v", s.Seed, *r)
 	}
 	s.Groups = []Group{ring(1, nil)}
@@ -146,7 +146,7 @@ func TestFewDefaultStatementsAreFalse(t *testing.T) {
 				first, byRound := s.Seed, map[uint8]int{}
 				for ; s.Seed < first+seeds; s.Seed++ {
 					if _, r := run(t, s); r.False {
-						byRound[r.Statement.Round]++
+						byRound[r.Statement.Failed]++
 						all++
 					}
 				}

@@ -30,9 +30,9 @@ func (c *cluster) sample(round validation.Round) (protocol.Statement, []uint64) 
 	targets := choose(slices.Concat(c.voted(), c.extremes()), required, validation.Targeted(wanted))
 	extra, wrong := c.compare(slices.Concat(p.suspects, targets, drawn[:floor]), drawn[floor:])
 
-	s := protocol.Statement{State: protocol.SampleRefuted, Tasks: tasks, WrongAtMost: tasks, Round: uint8(round)}
+	s := protocol.Statement{State: protocol.SampleRefuted, Tasks: tasks, WrongAtMost: tasks, Failed: uint8(round)}
 	if len(wrong) > 0 {
-		s.Round++
+		s.Failed++
 		return s, c.confirm(wrong)
 	}
 	s.Sample, s.Errata = floor+extra, c.State.Trust.Errata(c.stage()) > 0

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -60,18 +61,35 @@ func (c *Client) Download(ctx context.Context, j protocol.JobView, dir string, o
 
 // DownloadChecked is Download for results that a report covers. It leaves the report's error to the caller.
 func (c *Client) DownloadChecked(ctx context.Context, report referee.Report, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
-	from := c.Source()
-	if c.Owns(j) {
-		from = sampledSource{ownSource{source{c}}, report}
-	}
 	if report.State != "" {
 		options.Statement = &report.Statement
 	}
+	f, err := c.download(ctx, j, dir, options, jobDone)
+	if err != nil || !report.Checked() {
+		return f, err
+	}
+	dirs := []string{dir}
+	if f.Folder != nil {
+		dirs = f.Folder.JobDirs()
+	}
+	for _, dir := range dirs {
+		err = cmp.Or(err, report.ConfirmFolder(dir))
+	}
+	if err != nil { // the statement is about other results, so it must not stay
+		options.Statement = nil
+		_, failed := c.download(ctx, j, dir, options, jobDone)
+		return nil, errors.Join(err, failed)
+	}
+	return f, nil
+}
+
+func (c *Client) download(ctx context.Context, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
+	from := c.Source()
+	if c.Owns(j) {
+		from = ownSource{source{c}}
+	}
 	if j.Chain == nil {
 		f, err := publisher.Fetch(ctx, from, j.Job, dir, options)
-		if err == nil && f.Manifest.Errata != nil {
-			err = report.ConfirmFolder(dir)
-		}
 		if err != nil {
 			return nil, err
 		}

@@ -96,25 +96,8 @@ func (t JobTable) confirm(report referee.Report) (err error) {
 			}
 		}
 		err = cmp.Or(err, report.Confirm(j.View.Job, func(f referee.Finding) bool {
-			return tree.Root() == f.Root && reflect.DeepEqual(j.Spec, f.Spec)
+			return tree.Root() == f.Roots[0] && reflect.DeepEqual(j.Spec, f.Spec)
 		}))
 	}
 	return err
-}
-
-// sampledSource makes sure that a fetch gets the jobs that were sampled. The fetch checks the results against the roots.
-type sampledSource struct {
-	ownSource
-	report referee.Report
-}
-
-func (s sampledSource) Job(ctx context.Context, id task.JobID) (protocol.JobView, error) {
-	v, err := s.ownSource.Job(ctx, id)
-	return v, cmp.Or(err, s.report.Confirm(id, func(f referee.Finding) bool { return f.Roots == referee.Roots(v) }))
-}
-
-func (s sampledSource) Spec(ctx context.Context, id task.JobID) ([]byte, error) {
-	encoded, err := s.ownSource.Spec(ctx, id)
-	spec, _ := protocol.DecodeSpec(encoded) // the fetch reports any error
-	return encoded, cmp.Or(err, s.report.Confirm(id, func(f referee.Finding) bool { return reflect.DeepEqual(spec, f.Spec) }))
 }

@@ -30,7 +30,7 @@ func (j job) size(round validation.Round) uint64 {
 
 // sample returns the statement for a job if the sample of a round matches, but for the job's own bound, which sums ignore.
 func (j job) sample(round validation.Round, random *rand.Rand) protocol.Statement {
-	s := protocol.Statement{Tasks: j.tasks, Round: uint8(round), Sample: j.size(round)}
+	s := protocol.Statement{Tasks: j.tasks, Failed: uint8(round), Sample: j.size(round)}
 	if j.rate > 0 && round == 0 {
 		s.Rate, s.Sample = j.rate, 0
 		for range j.tasks {
@@ -86,19 +86,20 @@ func (l liars) lies(j job, round validation.Round, missing uint64) uint64 {
 
 // deceive reports whether the statement for the first so many jobs is ever false. The liars may show it at that moment.
 func (l liars) deceive(jobs []job, random *rand.Rand) bool {
-	var sum protocol.Statement
+	var sum lineage.Total
 	var kept uint64
 	for _, j := range jobs {
 		for round := validation.Round(0); ; round++ {
 			s := j.sample(round, random)
-			next := lineage.Running(lineage.Sum(sum, s), 0)
-			lies := l.lies(j, round, missing(next, kept))
+			next := sum
+			next.Add(s)
+			lies := l.lies(j, round, missing(next.SoFar(0), kept))
 			if !caught(s, lies, random) {
 				sum, kept = next, kept+lies
 				break
 			}
 		}
-		if kept > sum.WrongAtMost {
+		if kept > sum.SoFar(0).WrongAtMost {
 			return true
 		}
 	}
@@ -108,20 +109,21 @@ func (l liars) deceive(jobs []job, random *rand.Rand) bool {
 // overtake reports whether a stream's statement is ever false if liars spoil every job from the given one on, and hold
 // back the jobs of which something is drawn. With heeded, the statement allows for those.
 func overtake(jobs []job, from int, heeded bool, random *rand.Rand) bool {
-	var sum protocol.Statement
+	var sum lineage.Total
 	var kept uint64
 	open := 0
 	for k, j := range jobs {
 		s := j.sample(0, random)
 		switch {
 		case k < from:
-			sum = lineage.Sum(sum, s)
+			sum.Add(s)
 		case s.Sample == 0:
-			sum, kept = lineage.Sum(sum, s), kept+j.tasks
+			sum.Add(s)
+			kept += j.tasks
 		case heeded:
 			open++
 		}
-		if kept > lineage.Running(sum, open).WrongAtMost {
+		if kept > sum.SoFar(open).WrongAtMost {
 			return true
 		}
 	}
@@ -133,7 +135,7 @@ func overtake(jobs []job, from int, heeded bool, random *rand.Rand) bool {
 func missing(s protocol.Statement, kept uint64) uint64 {
 	bound := s.WrongAtMost
 	if s.Rate > 0 {
-		bound = lineage.WrongAmong(s.Rate, validation.Round(s.Round))
+		bound = lineage.WrongAmong(s.Rate, validation.Round(s.Failed))
 	}
 	return bound + 1 - min(bound, kept)
 }

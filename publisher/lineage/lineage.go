@@ -42,8 +42,9 @@ type Job struct {
 	Read       []uint64 // the tasks whose results an input column names
 	Superseded bool     // a later job of its sweep may have retried its failed tasks
 
-	step  *task.Step // of its chain, or else the job itself; nil if its specification cannot be read
-	round uint32
+	step   *task.Step // of its chain, or else the job itself; nil if its specification cannot be read
+	round  uint32
+	listed bool // in walk.jobs
 }
 
 // Matches reports whether a specification is the one that the job's sources were traced by.
@@ -59,14 +60,14 @@ type walk struct {
 	Cluster
 	jobs    []*Job // each after those that it has read
 	byID    map[task.JobID]*Job
-	chains  []place
+	chains  map[task.JobID]*chain
 	running bool // some chain has more jobs to come
 }
 
-// place is the part of a chain that was walked: all of it, or what leads up to one job.
-type place struct {
+// chain is a chain's specification and its jobs.
+type chain struct {
+	*task.Chain
 	view protocol.JobView
-	upTo *protocol.ChainPlace
 }
 
 // maxJobs bounds a walk, and thereby its depth.
@@ -85,17 +86,13 @@ func (w *walk) add(ctx context.Context, v protocol.JobView) (*Job, error) {
 	var err error
 	switch {
 	case v.Forgotten() || v.Withheld():
-		w.jobs = append(w.jobs, j)
+		w.list(j)
 	case v.Chain != nil:
-		j, err = w.addChain(ctx, place{view: v})
+		w.running = w.running || publisher.Running.Is(v.State)
+		j, err = w.addChain(ctx, v.Job, nil)
 		w.byID[v.Job] = j
 	case v.PartOf != nil:
-		var chain protocol.JobView
-		chain, err = w.Job(ctx, v.PartOf.Chain)
-		if err == nil {
-			delete(w.byID, j.ID)
-			j, err = w.addChain(ctx, place{chain, v.PartOf})
-		}
+		j, err = w.addChain(ctx, v.PartOf.Chain, v.PartOf)
 		if err == nil && (j == nil || j.ID != v.Job) {
 			err = mismatch(v.PartOf.Chain)
 		}
@@ -105,19 +102,21 @@ func (w *walk) add(ctx context.Context, v protocol.JobView) (*Job, error) {
 	return j, err
 }
 
+func (w *walk) list(j *Job) { w.jobs, w.byID[j.ID], j.listed = append(w.jobs, j), j, true }
+
 func mismatch(chain task.JobID) error {
 	return fmt.Errorf("%w: the steps of chain %s do not match its specification", publisher.ErrAnswer, chain)
 }
 
 // Reported returns what the cluster says of a job. It has no statement for one from before cluster version 4.
 func Reported(s *protocol.Statement, errata bool) protocol.Statement {
-	if s == nil {
-		return protocol.Statement{State: protocol.SampleUncertified, Errata: errata}
-	}
-	told := *s
+	told := *cmp.Or(s, &protocol.Statement{})
 	told.Why, told.Reported = "", told.Checked()
 	if told.Checked() {
 		told.Grade()
+	}
+	if !told.Valid() || told.Is(protocol.SampleLocal) {
+		return protocol.Statement{State: protocol.SampleUncertified, Errata: errata}
 	}
 	return told
 }
@@ -149,7 +148,7 @@ func (w *walk) addJob(ctx context.Context, j *Job, v protocol.JobView) error {
 	}
 	j.step = &task.Step{Job: *spec}
 	err = w.addColumns(ctx, spec)
-	w.jobs = append(w.jobs, j)
+	w.list(j)
 	return err
 }
 
@@ -195,33 +194,49 @@ func (w *walk) addCells(ctx context.Context, row table.Fields) error {
 	return nil
 }
 
-// addChain walks a chain, and returns the last job of the part that was asked for.
-func (w *walk) addChain(ctx context.Context, p place) (last *Job, _ error) {
-	encoded, err := w.Spec(ctx, p.view)
+// chain reads a chain, only once.
+func (w *walk) chain(ctx context.Context, id task.JobID) (*chain, error) {
+	if known := w.chains[id]; known != nil {
+		return known, nil
+	}
+	v, err := w.Job(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	chain, err := protocol.DecodeChain(encoded)
-	if err != nil || p.view.Chain == nil || len(chain.Steps) != len(p.view.Chain.Steps) {
-		return nil, mismatch(p.view.Job)
+	encoded, err := w.Spec(ctx, v)
+	if err != nil {
+		return nil, err
 	}
-	w.running = w.running || p.upTo == nil && publisher.Running.Is(p.view.State)
-	for k, rounds := range p.rounds(chain) {
-		step := &chain.Steps[k]
-		if len(rounds) > 0 {
-			if err := w.addLinks(ctx, step); err != nil {
+	spec, err := protocol.DecodeChain(encoded)
+	if err != nil || v.Chain == nil || len(spec.Steps) != len(v.Chain.Steps) {
+		return nil, mismatch(id)
+	}
+	w.chains[id] = &chain{spec, v}
+	return w.chains[id], nil
+}
+
+// addChain walks a whole chain, or what leads up to one of its jobs. It returns the last job.
+func (w *walk) addChain(ctx context.Context, id task.JobID, upTo *protocol.ChainPlace) (last *Job, _ error) {
+	c, err := w.chain(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	for k, rounds := range c.rounds(upTo) {
+		step := &c.Steps[k]
+		for n, r := range rounds {
+			if last = w.byID[r.Job]; last != nil && last.listed {
+				continue
+			}
+			if n == 0 {
+				err = w.addLinks(ctx, step)
+			}
+			if err != nil {
 				return nil, err
 			}
-		}
-		for n, r := range rounds {
-			last = w.byID[r.Job]
-			if last == nil {
-				last = &Job{ID: r.Job, Reported: Reported(r.Sample, false), Source: true, step: step, round: uint32(n + 1)}
-				w.byID[r.Job], w.jobs = last, append(w.jobs, last)
-			}
+			last = &Job{ID: r.Job, Reported: Reported(r.Sample, false), Source: true, step: step, round: uint32(n + 1)}
+			w.list(last)
 		}
 	}
-	w.chains = append(w.chains, p)
 	return last, nil
 }
 
@@ -238,17 +253,17 @@ func (w *walk) addLinks(ctx context.Context, step *task.Step) error {
 	return w.addColumns(ctx, &step.Job)
 }
 
-// rounds returns, for each step, the jobs that belong to the place.
-func (p place) rounds(chain *task.Chain) [][]protocol.RoundView {
-	all := make([][]protocol.RoundView, len(chain.Steps))
+// rounds returns, for each step, the jobs that lead up to one of them, or all jobs if that is nil.
+func (c *chain) rounds(upTo *protocol.ChainPlace) [][]protocol.RoundView {
+	all := make([][]protocol.RoundView, len(c.Steps))
 	needed := map[string]bool{}
-	for k, step := range slices.Backward(chain.Steps) {
-		rounds := p.view.Chain.Steps[k].Rounds
+	for k, step := range slices.Backward(c.Steps) {
+		rounds := c.view.Chain.Steps[k].Rounds
 		switch {
-		case p.upTo == nil || needed[step.Name]:
+		case upTo == nil || needed[step.Name]:
 			all[k] = rounds
-		case step.Name == p.upTo.Step:
-			all[k] = rounds[:min(len(rounds), int(max(1, p.upTo.Round)))]
+		case step.Name == upTo.Step:
+			all[k] = rounds[:min(len(rounds), int(max(1, upTo.Round)))]
 		}
 		for _, l := range step.After {
 			needed[l.Name] = needed[l.Name] || all[k] != nil && l.Job.IsZero()

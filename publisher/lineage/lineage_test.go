@@ -41,7 +41,7 @@ func sampled(tasks, sample, wrong uint64) *protocol.Statement {
 	return s
 }
 
-var source, chain, first, second, aside = task.JobID{1}, task.JobID{2}, task.JobID{3}, task.JobID{4}, task.JobID{5}
+var source, study, first, second, aside = task.JobID{1}, task.JobID{2}, task.JobID{3}, task.JobID{4}, task.JobID{5}
 
 // newCluster has a chain whose first step reads an earlier job. Its second step reads the first, and a third reads neither.
 func newCluster(ofSource *protocol.Statement) listed {
@@ -56,20 +56,20 @@ func newCluster(ofSource *protocol.Statement) listed {
 		{Name: "aside", Job: spec},
 		{Name: "second", Job: spec, After: []task.Link{{Name: "first"}}},
 	}}
-	c := listed{map[task.JobID]protocol.JobView{}, map[task.JobID][]byte{source: protocol.EncodeSpec(&spec), chain: protocol.EncodeChain(steps)}}
+	c := listed{map[task.JobID]protocol.JobView{}, map[task.JobID][]byte{source: protocol.EncodeSpec(&spec), study: protocol.EncodeChain(steps)}}
 	view := &protocol.ChainView{}
 	for k, id := range []task.JobID{first, aside, second} {
 		view.Steps = append(view.Steps, protocol.StepView{Rounds: []protocol.RoundView{{Job: id, Sample: sampled(100, 50, 4)}}})
-		c.views[id] = protocol.JobView{Job: id, PartOf: &protocol.ChainPlace{Chain: chain, Step: steps.Steps[k].Name}}
+		c.views[id] = protocol.JobView{Job: id, PartOf: &protocol.ChainPlace{Chain: study, Step: steps.Steps[k].Name}}
 	}
-	c.views[chain] = protocol.JobView{Job: chain, State: "done", Chain: view}
+	c.views[study] = protocol.JobView{Job: study, State: "done", Chain: view}
 	c.views[source] = protocol.JobView{Job: source, Sample: ofSource}
 	return c
 }
 
 func TestAStatementCoversWhatTheResultsWereComputedFrom(t *testing.T) {
 	c := newCluster(sampled(100, 50, 4))
-	for id, want := range map[task.JobID][]task.JobID{chain: {source, first, aside, second}, second: {source, first, second}, aside: {aside}} {
+	for id, want := range map[task.JobID][]task.JobID{study: {source, first, aside, second}, second: {source, first, second}, aside: {aside}} {
 		var judged []task.JobID
 		s, err := State(t.Context(), c, func(_ context.Context, j *Job) (protocol.Statement, error) {
 			judged = append(judged, j.ID)
@@ -98,7 +98,7 @@ func TestASourceCanSpoilTheResults(t *testing.T) {
 func TestASourceThatIsGoneIsUnchecked(t *testing.T) {
 	c := newCluster(nil)
 	delete(c.views, source)
-	if s, err := State(t.Context(), c, AsReported, c.views[chain]); err != nil || !s.Is(protocol.SampleUncertified) {
+	if s, err := State(t.Context(), c, AsReported, c.views[study]); err != nil || !s.Is(protocol.SampleUncertified) {
 		t.Errorf("got %q, %v", s, err)
 	}
 }
@@ -107,7 +107,7 @@ func TestErrataRefuteTheJobsThatReadTheOriginals(t *testing.T) {
 	corrected := sampled(100, 50, 4)
 	corrected.Errata = true
 	c := newCluster(corrected)
-	c.views[chain].Chain.Steps[0].Rounds[0].Marked = true
+	c.views[study].Chain.Steps[0].Rounds[0].Marked = true
 	for id, want := range map[task.JobID]string{source: protocol.SampleCertified, aside: protocol.SampleCertified, second: protocol.SampleRefuted} {
 		if s, err := State(t.Context(), c, AsReported, c.views[id]); err != nil || s.State != want {
 			t.Errorf("job %s: got %q, %v; want the state %s", id, s, err, want)
@@ -126,8 +126,42 @@ func TestAJobMustBeWhereItSaysInItsChain(t *testing.T) {
 
 func TestALargeSourceDoesNotCertifyASmallResult(t *testing.T) {
 	c := newCluster(sampled(100_000, 3000, 105))
-	c.views[chain].Chain.Steps[2].Rounds[0].Sample = sampled(100, 3, 65)
+	c.views[study].Chain.Steps[2].Rounds[0].Sample = sampled(100, 3, 65)
 	if s, err := State(t.Context(), c, AsReported, c.views[second]); err != nil || !s.Is(protocol.SampleSpotChecked) {
 		t.Errorf("got %q, %v", s, err)
+	}
+}
+
+func TestNorDoesItCertifyAStream(t *testing.T) {
+	var total Total
+	read := *sampled(10_000, 300, 105)
+	read.Derived = true
+	total.Add(read)
+	for range 40 {
+		total.Add(protocol.Statement{State: protocol.SampleSpotChecked, Tasks: 1, Rate: 0.03})
+	}
+	if s := total.SoFar(0); !s.Is(protocol.SampleSpotChecked) {
+		t.Errorf("got %q", s)
+	}
+}
+
+func TestTheClustersStatementIsValidated(t *testing.T) {
+	for _, told := range []protocol.Statement{
+		{State: "invented", Tasks: 10},
+		{State: protocol.SampleLocal, Tasks: 10},
+		{State: protocol.SampleCertified, Tasks: 10, Sample: 1, WrongAtMost: 1 << 62},
+		{State: protocol.SampleCertified, Tasks: 10, Sample: 11},
+	} {
+		if got := Reported(&told, false); !got.Is(protocol.SampleUncertified) {
+			t.Errorf("%+v is taken as %+v", told, got)
+		}
+	}
+}
+
+func TestAChainThatReadsItsOwnJobEnds(t *testing.T) {
+	c := newCluster(nil)
+	c.views[source] = protocol.JobView{Job: source, PartOf: c.views[first].PartOf}
+	if _, err := State(t.Context(), c, AsReported, c.views[second]); !errors.Is(err, publisher.ErrAnswer) {
+		t.Errorf("got %v", err)
 	}
 }

@@ -36,7 +36,7 @@ func (r *Referee) Recall(ctx context.Context, views ...protocol.JobView) (report
 }
 
 func (r *Referee) recall(ctx context.Context, l *lineage.Job) (protocol.Statement, error) {
-	for level, x := range loadRecord(l.ID).Levels { // an older cluster cannot record what a sample has found
+	for level, x := range loadRecord(l.ID).Levels { // the cluster may not have heard what a sample has found
 		if x == nil || !hasLies(x.Wrong) || !l.Readable() || l.Reported.Errata {
 			continue
 		}
@@ -59,6 +59,7 @@ type check struct {
 	*Referee
 	reader   table.Reader
 	views    []protocol.JobView
+	suspects []uint64 // the tasks of a stream's job that convicted accounts have returned
 	budget   budget
 	findings []Finding
 }
@@ -68,7 +69,11 @@ func (c *check) run(ctx context.Context) (Report, error) {
 		return c.Recall(ctx, c.views...)
 	}
 	s, err := lineage.State(ctx, tracer{c.Referee}, c.judge, c.views...)
-	return Report{Statement: s, Findings: c.findings, owed: true}, err
+	report := Report{Statement: s, Findings: c.findings, byJob: map[task.JobID]Finding{}, owed: true}
+	for _, f := range c.findings {
+		report.byJob[f.Job] = f
+	}
+	return report, err
 }
 
 // judge samples a job, and samples it again for as long as that brings new errata.
@@ -90,7 +95,7 @@ func (c *check) judge(ctx context.Context, l *lineage.Job) (protocol.Statement, 
 	if l.Source {
 		on.reader = table.Reader{}
 	} else if c.Stream != nil {
-		on.pooled, on.read = true, c.Stream.byLiars(ctx, c.Referee, v.Job)
+		on.pooled, on.read = true, c.suspects
 	}
 	f, err := c.checkJob(ctx, v, on)
 	for healed := validation.Round(0); err == nil && f.correctable && healed < validation.LastRound; healed++ {
@@ -121,7 +126,7 @@ func (c *check) view(ctx context.Context, id task.JobID) (protocol.JobView, erro
 func (c *check) awaitErrata(ctx context.Context, f Finding) (obstacle string) {
 	c.Say("In the sample of job %s, %s. The results are final, so this waits for other volunteers to compute errata.", f.Job, describe(f.Mismatches))
 	defer c.budget.renew()
-	patience := max(new(budget).left(0), 10*time.Duration(f.Mismatches[0].Ruling.Work))
+	patience := max(leastBudget, 10*time.Duration(f.Mismatches[0].Ruling.Work))
 	var last publisher.Status
 	moved, said := time.Now(), time.Now()
 	err := c.serve(ctx, protocol.Scope{Job: f.Job}, func(cases []protocol.Case) bool {
@@ -155,8 +160,8 @@ func (c *check) checkJob(ctx context.Context, v protocol.JobView, on focus) (f F
 	if err != nil {
 		return f, err
 	}
-	f.Statement, f.Spec, f.Roots = protocol.Unsampled(j.spec), j.spec, Roots(v)
-	f.Errata = j.corrected
+	f.Statement, f.Spec = protocol.Unsampled(j.spec), j.spec
+	f.Errata, f.partial = j.corrected, j.cancelled
 	told := lineage.Reported(v.Sample, j.corrected)
 	switch {
 	case status.State == publisher.Running && !v.Refuted():
@@ -205,7 +210,7 @@ func (c *check) sampleLevels(ctx context.Context, j *job, v protocol.JobView, on
 	var below task.Digest
 	age := max(c.age(v), c.age(c.views[len(c.views)-1]))
 	for level, l := range v.Levels {
-		s := &sampler{job: j, focus: on, level: uint8(level), failed: validation.Round(lineage.Reported(v.Sample, false).Round)}
+		s := &sampler{job: j, focus: on, level: uint8(level), failed: validation.Round(lineage.Reported(v.Sample, false).Failed)}
 		if level > 0 {
 			s.focus = focus{}
 		}
@@ -259,14 +264,6 @@ func (c *check) announce(ctx context.Context, j *job, v protocol.JobView, f *Fin
 		}
 	}
 	return v
-}
-
-// Roots returns the roots of a job's first and last levels.
-func Roots(v protocol.JobView) (roots task.RoundRoots) {
-	if n := len(v.Levels); n > 0 {
-		roots = task.RoundRoots{First: v.Levels[0].Root, Last: v.Levels[n-1].Root}
-	}
-	return roots
 }
 
 // sampleIfAble is sample for a finished level. If this machine cannot repeat the tasks, the outcome says why.

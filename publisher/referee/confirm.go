@@ -63,7 +63,7 @@ func (s *sampler) confirm(ctx context.Context, tasks []uint64) (wrong []Mismatch
 	s.each(len(tasks), func(k int) {
 		accounts, cpus := s.returnedBy(ctx, s.level, tasks[k])
 		names := append([]string{""}, accounts...)
-		if time.Since(began) > new(budget).left(0) && !slices.ContainsFunc(names, isNew) {
+		if time.Since(began) > leastBudget && !slices.ContainsFunc(names, isNew) {
 			doubts[k] = errOutOfTime
 			return
 		}

@@ -3,6 +3,7 @@ package referee
 import (
 	"cmp"
 	"context"
+	"reflect"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -11,52 +12,60 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// CheckFolder samples each job in a fetched directory. A sample of a chosen size is drawn anew, and the default sample
-// continues the one that this machine has stored. Only the first kind runs native programs, so the caller must have asked
-// the user about those.
-func (r *Referee) CheckFolder(ctx context.Context, dir string) (report Report, _ error) {
+// CheckFolder draws a new sample of each job in a fetched directory. The caller must have verified the directory, and
+// decided that its programs may run. stored is the directory's own statement.
+func (r *Referee) CheckFolder(ctx context.Context, dir string, stored protocol.Statement) (report Report, _ error) {
 	defer prune()
-	report.owed = true
+	var total lineage.Total
 	dirs := []string{dir}
 	if publisher.IsChainFolder(dir) {
-		chain, err := publisher.ReadChainFolder(dir)
+		chain, err := r.openChain(ctx, dir)
 		if err != nil {
 			return report, err
 		}
-		if err := checkSpec(chain.Manifest.Chain, r.currentView(ctx, chain.Manifest.Chain).Salt, protocol.EncodeChain(chain.Chain)); err != nil {
-			return report, err
-		}
-		shared, err := chain.Inputs()
-		if err != nil {
-			return report, err
-		}
-		r.Offer(shared)
 		dirs = chain.JobDirs()
 		for _, step := range chain.Manifest.Steps {
 			if slices.ContainsFunc(step.Rounds, func(r publisher.ManifestRound) bool { return r.Marked }) {
-				report.State, report.Why = protocol.SampleRefuted, "some jobs have read a result that was corrected later"
+				total.Add(protocol.Statement{State: protocol.SampleRefuted, Why: "some jobs have read a result that was corrected later"})
 			}
 		}
 	}
-	var b budget
 	for k, dir := range dirs {
 		folder, err := publisher.ReadJobFolder(dir)
 		if err != nil {
 			return report, err
 		}
-		f, err := r.checkFetched(ctx, folder, &b)
+		f, err := r.checkFetched(ctx, folder)
 		if err != nil {
 			return report, err
 		}
 		f.Derived = k+1 < len(dirs)
-		report.Statement, report.Findings = lineage.Sum(report.Statement, f.Statement), append(report.Findings, f)
+		total.Add(f.Statement)
+		report.Findings = append(report.Findings, f)
 		if f.Derived { // a later job of the chain may read its results
 			for _, in := range folder.Result().ResultFiles("") {
 				r.Offer([]publisher.Blob{folder.Blob(in)})
 			}
 		}
 	}
+	report.Statement = total.Statement()
+	report.open = stored.Derived && stored.Jobs > len(dirs) || len(dirs) > 0 && len(report.Findings[0].Spec.Results) > 0
+	if report.open && report.Checked() {
+		report.State = protocol.SampleSpotChecked
+	}
 	return report, nil
+}
+
+// openChain reads a chain's directory, and offers the files that its jobs share.
+func (r *Referee) openChain(ctx context.Context, dir string) (*publisher.ChainFolder, error) {
+	chain, err := publisher.ReadChainFolder(dir)
+	if err != nil {
+		return nil, err
+	}
+	shared, err := chain.Inputs()
+	r.Offer(shared)
+	id := chain.Manifest.Chain
+	return chain, cmp.Or(err, checkSpec(id, r.currentView(ctx, id).Salt, protocol.EncodeChain(chain.Chain)))
 }
 
 // currentView returns what the cluster says about a fetched job, which is nothing if it is gone or has forgotten the job.
@@ -68,7 +77,7 @@ func (r *Referee) currentView(ctx context.Context, id task.JobID) (v protocol.Jo
 }
 
 // checkFetched samples one job's directory.
-func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder, b *budget) (f Finding, _ error) {
+func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder) (f Finding, _ error) {
 	m := folder.Manifest
 	f = Finding{Job: m.Job, Spec: folder.Spec, Statement: protocol.Unsampled(folder.Spec)}
 	if !m.Complete() {
@@ -86,17 +95,8 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder,
 	r.Offer(inputs)
 	j := r.newJob(m.Job, folder.Spec, r.folderResults(folder))
 	j.corrected, f.Errata = m.Errata != nil, m.Errata != nil
-	if !r.asked() && j.hasNativeProgram() {
-		f.Why = "the directory does not record a sample. Fetch the job again, or run sheaf verify DIR --sample N"
-		return f, nil
-	} else if !r.asked() {
-		if err := j.takeRecord(ctx); err != nil {
-			return f, err
-		}
-		defer j.close()
-	}
 	for level := range j.spec.Levels() {
-		x, err := (&sampler{job: j, level: level}).sampleIfAble(ctx, b, 0)
+		x, err := (&sampler{job: j, level: level}).sampleIfAble(ctx, &budget{}, 0)
 		if err != nil {
 			return f, err
 		}
@@ -113,13 +113,19 @@ func (r *Referee) checkFetched(ctx context.Context, folder *publisher.JobFolder,
 	return f, nil
 }
 
-// ConfirmFolder is Confirm for a fetched job with errata, since its root does not cover those.
+// ConfirmFolder is Confirm for a job's directory.
 func (r Report) ConfirmFolder(dir string) error {
 	folder, err := publisher.ReadJobFolder(dir)
 	if err != nil {
 		return err
 	}
-	var tree task.Tree
-	err = folder.EachResult(0, func(l *publisher.ResultLine, _ []publisher.Blob) { tree.Add(task.Leaf(l.Index, l.Exit, l.Output)) })
-	return cmp.Or(err, r.Confirm(folder.Manifest.Job, func(f Finding) bool { return f.Root == tree.Root() }))
+	return r.Confirm(folder.Manifest.Job, func(f Finding) bool {
+		same := reflect.DeepEqual(folder.Spec, f.Spec)
+		for level := 0; same && !f.partial && level < len(f.Roots); level++ {
+			var tree task.Tree
+			err := folder.EachResult(uint8(level), func(l *publisher.ResultLine, _ []publisher.Blob) { tree.Add(task.Leaf(l.Index, l.Exit, l.Output)) })
+			same = err == nil && tree.Root() == f.Roots[level]
+		}
+		return same
+	})
 }

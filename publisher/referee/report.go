@@ -33,10 +33,10 @@ type Finding struct {
 	Mismatches []Mismatch `json:"mismatches,omitempty"`
 	Replaced   int        `json:"replaced,omitempty"` // wrong results that earlier samples found
 
-	Spec  *task.JobSpec   `json:"-"`
-	Root  task.Digest     `json:"-"` // of the results that the sample met, with errata applied
-	Roots task.RoundRoots `json:"-"` // as released; set only by Check
+	Spec  *task.JobSpec `json:"-"`
+	Roots []task.Digest `json:"-"` // of the results that the sample met at each level, with errata applied
 
+	partial     bool     // some tasks have no result
 	correctable bool     // the cluster can issue errata for the mismatches
 	single      uint64   // see protocol.JobView.Single
 	excluded    bool     // a referee has convicted accounts over the job
@@ -48,6 +48,7 @@ func (f Finding) sampledHere() bool { return f.Checked() && !f.Reported }
 // add includes the sample of one level.
 func (f *Finding) add(level uint8, x levelRecord) {
 	f.Replaced, f.liars = f.Replaced+len(x.Suspects)-len(x.Wrong), append(f.liars, x.Liars...)
+	f.Roots = append(f.Roots, x.Root)
 	switch {
 	case len(x.Wrong) > 0:
 		f.refute(x.Wrong)
@@ -60,7 +61,7 @@ func (f *Finding) add(level uint8, x levelRecord) {
 		f.Unchecked -= x.Sample
 		f.Grade()
 	default:
-		f.Tasks, f.Unit, f.Root, f.Round, f.Rate = x.Tasks, x.Unit, x.Root, uint8(x.Round), x.Rate
+		f.Tasks, f.Unit, f.Failed, f.Rate = x.Tasks, x.Unit, uint8(x.Round), x.Rate
 		if x.Unit != "" {
 			f.Units = x.Units
 		}
@@ -83,15 +84,20 @@ type Report struct {
 	protocol.Statement
 	Findings []Finding // sources first
 
-	owed bool // the user can expect a finished check
+	byJob map[task.JobID]Finding // the same; set if owed
+	owed  bool                   // the user can expect a finished check
+	open  bool                   // the results were computed from those of other jobs, which it does not cover
 }
 
 // Confirm returns an error if the statement does not hold for what the caller has read of a job: if it does not cover the
 // job, or if same reports that the sample has met other results. Otherwise a coordinator could show right results to the
 // sample, and wrong ones to the user.
 func (r Report) Confirm(id task.JobID, same func(Finding) bool) error {
-	k := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Job == id })
-	if r.owed && r.Err() == nil && (k < 0 || r.Findings[k].sampledHere() && !same(r.Findings[k])) {
+	if !r.owed || r.Err() != nil {
+		return nil
+	}
+	f, covered := r.byJob[id]
+	if !covered || f.sampledHere() && !same(f) {
 		return fmt.Errorf("%w: job %s has changed since it was sampled; try again", publisher.ErrAnswer, id)
 	}
 	return nil
@@ -113,6 +119,9 @@ func (r Report) String() string {
 		text = "Sample on this machine: the results are " + r.Statement.String()
 	case sampled:
 		text = fmt.Sprintf("Sample on this machine: job %s is %s", r.Findings[len(r.Findings)-1].Job, r.Statement)
+	}
+	if r.open {
+		text += ". The results of other jobs that these were computed from were NOT checked here"
 	}
 	if replaced > 0 {
 		text += fmt.Sprintf(". Earlier samples found %s, since replaced", terminal.Plural(replaced, "wrong result"))

@@ -30,7 +30,7 @@ func TestEveryLevelMustMatch(t *testing.T) {
 
 func TestACheckedReportCoversOnlyWhatWasSampled(t *testing.T) {
 	certified := protocol.Statement{State: protocol.SampleCertified}
-	report := Report{Statement: certified, Findings: []Finding{{Job: task.JobID{1}, Statement: certified}}, owed: true}
+	report := Report{Statement: certified, byJob: map[task.JobID]Finding{{1}: {Statement: certified}}, owed: true}
 	same, other := func(Finding) bool { return true }, func(Finding) bool { return false }
 	if err := report.Confirm(task.JobID{1}, same); err != nil {
 		t.Errorf("the sampled results: %v", err)

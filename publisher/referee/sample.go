@@ -273,6 +273,8 @@ func (s *sampler) ended(x levelRecord) bool {
 	return x.Sample >= floor
 }
 
+var leastBudget = new(budget).left(0)
+
 // budget is the time that samples may still take beyond their floors, for a job or for all the jobs of a chain.
 type budget struct{ spent atomic.Int64 }
 

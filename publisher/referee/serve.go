@@ -40,7 +40,7 @@ func (r *Referee) Serve(ctx context.Context, scope protocol.Scope) error {
 	return r.serve(ctx, scope, func([]protocol.Case) bool { return true })
 }
 
-// serve is Serve for as long as goOn accepts the docket.
+// serve is Serve for as long as goOn accepts the docket, which is empty if it cannot be read.
 func (r *Referee) serve(ctx context.Context, scope protocol.Scope, goOn func([]protocol.Case) bool) error {
 	session, release := r.account.Borrow() // behind the requests for hundreds of other jobs, the attendance would lapse
 	defer release()
@@ -58,7 +58,7 @@ func (r *Referee) serve(ctx context.Context, scope protocol.Scope, goOn func([]p
 	pause := r.account.Pacer(ctx, scope.Job, every)
 	for {
 		cases, err := account.Get[[]protocol.Case](ctx, r.account, scope.DocketPath())
-		if refused(err) || err == nil && !goOn(cases) {
+		if refused(err) || !goOn(cases) {
 			return err
 		}
 		for name, h := range hearings {
@@ -361,26 +361,14 @@ func inBackground(ctx context.Context, fn func(context.Context)) (stop func()) {
 	}
 }
 
-// Follow is the referee of a running job until the returned function is called. For a job under older rules, it only
-// computes the sample in advance.
+// Follow is the referee of a running job until the returned function is called. A job under older rules has no referee.
 func (r *Referee) Follow(ctx context.Context, v protocol.JobView) (stop func()) {
 	return inBackground(ctx, func(ctx context.Context) {
-		if v.Sample != nil || v.Chain != nil && r.account.Remote.Contact().View.Samples {
-			for again := true; again; again = v.Chain != nil && r.awaitNextStep(ctx, v.Job) {
-				if err := r.Serve(ctx, protocol.Scope{Job: v.Job}); ctx.Err() == nil {
-					r.Say("This machine cannot be the referee of job %s: %v.", v.Job, err)
-				}
+		sampled := v.Sample != nil || v.Chain != nil && r.account.Remote.Contact().View.Samples
+		for again := sampled; again; again = v.Chain != nil && r.awaitNextStep(ctx, v.Job) {
+			if err := r.Serve(ctx, protocol.Scope{Job: v.Job}); ctx.Err() == nil {
+				r.Say("This machine cannot be the referee of job %s: %v.", v.Job, err)
 			}
-			return
-		}
-		j, err := r.openJob(ctx, v)
-		if err != nil {
-			return
-		}
-		defer j.close()
-		s := &sampler{job: j}
-		if j.takeRecord(ctx) == nil && s.prepare(ctx) == nil && j.prefetch(ctx) == nil {
-			s.precompute(ctx)
 		}
 	})
 }

@@ -32,12 +32,10 @@ const (
 // Stream spreads one sample over many small jobs, and keeps one statement for all results that were handed on. A job's
 // units are drawn at the stream's current rate once its results are fixed, and before they are handed on.
 type Stream struct {
-	looking sync.RWMutex // is held for reading by each check, and for writing while new liars are traced
-	liars   map[string]bool
-
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards everything
 	ledger      *os.File
-	sum         protocol.Statement
+	total       lineage.Total
+	liars       []string // the convicted accounts; the list only grows
 	covered     map[task.JobID]bool
 	open        map[task.JobID]int // how many samples were drawn for each job that is not covered yet
 	recent      []task.JobID       // the stream's own jobs, oldest first
@@ -77,7 +75,7 @@ func (r *Referee) OpenStream(ctx context.Context, dir string) (*Stream, error) {
 }
 
 func decodeLedger(text []byte) (*Stream, error) {
-	s := &Stream{liars: map[string]bool{}, covered: map[task.JobID]bool{}, open: map[task.JobID]int{}}
+	s := &Stream{covered: map[task.JobID]bool{}, open: map[task.JobID]int{}}
 	for line := range bytes.Lines(text) {
 		var e entry
 		if err := json.Unmarshal(line, &e); err != nil {
@@ -88,7 +86,7 @@ func decodeLedger(text []byte) (*Stream, error) {
 		}
 		s.take(e)
 	}
-	s.units = s.sum.Size()
+	s.units = new(s.total.Statement()).Size()
 	return s, nil
 }
 
@@ -99,14 +97,11 @@ func (s *Stream) Close() error { return s.ledger.Close() }
 func (s *Stream) Statement() protocol.Statement {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.sum.Checked() {
-		return s.sum
-	}
 	open := 0
 	for _, drawn := range s.open {
 		open += drawn
 	}
-	return lineage.Running(s.sum, open)
+	return s.total.SoFar(open)
 }
 
 func (s *Stream) take(e entry) {
@@ -115,7 +110,8 @@ func (s *Stream) take(e entry) {
 		return
 	}
 	delete(s.open, e.Job)
-	s.sum, s.covered[e.Job] = lineage.Sum(s.sum, e.Statement), true
+	s.total.Add(e.Statement)
+	s.covered[e.Job] = true
 	if !e.Statement.Derived {
 		s.recent = append(s.recent[max(0, len(s.recent)+1-maxLookBack):], e.Job)
 	}
@@ -154,7 +150,7 @@ func (s *Stream) covers(job task.JobID) bool {
 }
 
 // rate returns the chance with which each unit of another job is drawn. It returns 0 for the first job, which gets a
-// sample of its own, so that no statement rests on nothing.
+// sample of its own, so that even a short stream has one.
 func (s *Stream) rate(units, work uint64) float64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -172,29 +168,46 @@ func (s *Stream) rate(units, work uint64) float64 {
 
 // check is Check for one of the stream's jobs. If that may be handed on, the report has the whole stream's statement.
 func (s *Stream) check(ctx context.Context, c *check) (Report, error) {
-	s.looking.RLock()
+	own := c.views[0].Job
+	known, _ := s.convict(nil)
+	c.suspects = c.tasksOf(ctx, known, own)
 	report, err := c.run(ctx)
 	if err == nil && !report.owed && report.Err() == nil {
-		err = s.Add(c.views[0].Job, report.Statement)
+		err = s.Add(own, report.Statement)
 	}
 	for _, f := range report.Findings {
 		if err == nil && report.Checked() {
-			f.Derived = f.Job != c.views[0].Job
+			f.Derived = f.Job != own
 			err = s.Add(f.Job, f.Statement)
 		}
 	}
-	var liars []string
-	if n := len(report.Findings); n > 0 {
-		liars = slices.DeleteFunc(c.liarsOf(ctx, report.Findings[n-1]), func(name string) bool { return s.liars[name] })
+	if err != nil || len(report.Findings) == 0 {
+		return report, err
 	}
-	s.looking.RUnlock()
-	if err == nil && len(liars) > 0 {
-		err = s.lookBack(ctx, c, liars)
+	before, _ := s.convict(nil)
+	liars, recent := s.convict(c.liarsOf(ctx, report.Findings[len(report.Findings)-1]))
+	if len(before) > len(known) && report.Checked() { // another job's check has convicted somebody meanwhile
+		err = s.lookBack(ctx, c, before[len(known):], []task.JobID{own})
+	}
+	if err == nil && len(liars) > len(before) {
+		err = s.lookBack(ctx, c, liars[len(before):], recent)
 	}
 	if all := s.Statement(); report.Checked() && all.Checked() {
 		report.Statement = all
 	}
 	return report, err
+}
+
+// convict adds to the stream's liars. It returns them all, and the stream's latest jobs.
+func (s *Stream) convict(accounts []string) (liars []string, recent []task.JobID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, name := range accounts {
+		if !slices.Contains(s.liars, name) {
+			s.liars = append(s.liars, name)
+		}
+	}
+	return s.liars, s.recent // later additions leave these elements unchanged
 }
 
 // liarsOf returns the accounts that were convicted over a job.
@@ -211,35 +224,30 @@ func (r *Referee) liarsOf(ctx context.Context, f Finding) []string {
 	return liars
 }
 
-// byLiars returns the tasks of a job whose results have come from convicted accounts. The caller holds s.looking.
-func (s *Stream) byLiars(ctx context.Context, r *Referee, job task.JobID) (tasks []uint64) {
-	if len(s.liars) == 0 {
+// tasksOf returns the tasks of a job whose results have come from some accounts.
+func (r *Referee) tasksOf(ctx context.Context, accounts []string, job task.JobID) (tasks []uint64) {
+	if len(accounts) == 0 {
 		return nil
 	}
 	for _, a := range r.attempts(ctx, job, 0, 0, protocol.MaxPage) {
-		if a.State == "valid" && s.liars[a.Account] {
+		if a.State == "valid" && slices.Contains(accounts, a.Account) {
 			tasks = append(tasks, a.Index)
 		}
 	}
 	return slices.Compact(tasks)
 }
 
-// lookBack recomputes the latest results that newly convicted accounts have given to the stream, as far as the allowance
-// for targeted checks goes. If one is wrong, so is the stream.
-func (s *Stream) lookBack(ctx context.Context, c *check, liars []string) error {
-	s.looking.Lock()
-	defer s.looking.Unlock()
-	for _, name := range liars {
-		s.liars[name] = true
-	}
+// lookBack recomputes the latest results that convicted accounts have given to the stream, as far as the allowance for
+// targeted checks goes. If one is wrong, so is the stream.
+func (s *Stream) lookBack(ctx context.Context, c *check, liars []string, jobs []task.JobID) error {
 	left := int(validation.Targeted(s.Statement().Sample))
-	for _, id := range slices.Backward(s.recent) { // no check can add to it now
-		tasks := s.byLiars(ctx, c.Referee, id)
-		if len(tasks) == 0 || id == c.views[0].Job {
+	for _, id := range slices.Backward(jobs) {
+		tasks := c.tasksOf(ctx, liars, id)
+		if len(tasks) == 0 {
 			continue
 		}
 		v, err := c.jobView(ctx, id)
-		if err != nil || v.Forgotten() {
+		if err != nil {
 			return err
 		}
 		f, err := c.checkJob(ctx, v, focus{read: tasks, pooled: true})

@@ -37,7 +37,7 @@ func TestASampleCountsAsFailedUntilItsJobIsHandedOn(t *testing.T) {
 	f, dir := newFixture(t, 8), t.TempDir()
 	s, err := f.OpenStream(t.Context(), dir)
 	f.check(err)
-	f.check(s.add(task.JobID{2}, protocol.Statement{State: protocol.SampleCertified, Tasks: 10_000, Sample: 300, Rate: 0.03}))
+	f.check(s.Add(task.JobID{2}, protocol.Statement{State: protocol.SampleCertified, Tasks: 10_000, Sample: 300, Rate: 0.03}))
 	before := s.Statement().WrongAtMost
 	f.returned[0] = lie
 	f.sampleInFull()
@@ -49,7 +49,7 @@ func TestASampleCountsAsFailedUntilItsJobIsHandedOn(t *testing.T) {
 	if got, want := s.Statement().WrongAtMost, lineage.WrongAmong(0.03, 1); got != want {
 		t.Errorf("while the job heals, the bound is %d, want %d", got, want)
 	}
-	f.check(s.add(f.id, protocol.Statement{State: protocol.SampleCertified, Tasks: 8, Sample: 8}))
+	f.check(s.Add(f.id, protocol.Statement{State: protocol.SampleCertified, Tasks: 8, Sample: 8}))
 	if got := s.Statement().WrongAtMost; got != before {
 		t.Errorf("with the job's own statement, the bound is %d, want %d", got, before)
 	}

@@ -15,7 +15,9 @@ import (
 func (r *Row) Point() uint64 { return r.Spec.Point(r.Task)*r.Spec.PerTask() + uint64(r.Call) }
 
 // CallDir returns the prefix of the names of a packed call's files among its task's outputs.
-func (r *Row) CallDir() string { return fmt.Sprintf("%s%s%d/", task.OutputDir, task.CallsDir, r.Point()) }
+func (r *Row) CallDir() string {
+	return fmt.Sprintf("%s%s%d/", task.OutputDir, task.CallsDir, r.Point())
+}
 
 // OfTask returns the part of a job's Rows that belongs to task i. That is one row, unless the job is packed.
 func OfTask(rows []Row, i uint64) []Row {

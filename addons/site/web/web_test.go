@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/site/web"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/lineage"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
@@ -25,7 +26,7 @@ func write(t *testing.T, page web.Page) string {
 // render is a list with a job, and the job's own page.
 func render(t *testing.T, j protocol.JobView) (list, job string) {
 	t.Helper()
-	return write(t, web.Jobs{Jobs: []protocol.JobView{j}}), write(t, web.Job{Job: j})
+	return write(t, web.Jobs{Jobs: []protocol.JobView{j}}), write(t, web.Job{Job: j, Results: web.Results{Statement: lineage.Reported(j.Sample, false)}})
 }
 
 // A job that is done says on both pages whether tasks of it went wrong.
@@ -180,12 +181,12 @@ func TestJobPageSaysHowResultsAreChecked(t *testing.T) {
 }
 
 func TestJobPageClaimsOnlyWhatASampleShows(t *testing.T) {
-	const assumption, blameless = "only if most checkers were honest", "Losing a vote carries no blame"
+	const blameless = "Losing a vote carries no blame"
 	for want, sample := range map[string]*protocol.Statement{
-		assumption:                         nil,
-		"The results are not sampled yet.": {State: protocol.SamplePending},
-		"rest on the volunteers' word":     {State: protocol.SampleUncertified},
-		"a referee found wrong results":    {State: protocol.SampleRefuted},
+		"no sample confirms the results":  nil,
+		"The results are not checked yet": {State: protocol.SamplePending},
+		"rest on the volunteers' word":    {State: protocol.SampleUncertified},
+		"a referee found wrong results":   {State: protocol.SampleRefuted},
 		"The results are certified: 30 of 1,000 tasks were recomputed and match, so at most 94 (9.4 %) can be wrong": {
 			State: protocol.SampleCertified, Tasks: 1000, Sample: 30, WrongAtMost: 94,
 		},
@@ -194,7 +195,7 @@ func TestJobPageClaimsOnlyWhatASampleShows(t *testing.T) {
 		if !strings.Contains(job, want) || !strings.Contains(job, "sheaf verify DIR --sample N") {
 			t.Errorf("the page lacks %q, or how to draw a sample:\n%s", want, job)
 		}
-		if old := sample == nil; strings.Contains(job, assumption) != old || strings.Contains(job, blameless) == old {
+		if strings.Contains(job, blameless) == (sample == nil) {
 			t.Errorf("%q: the page describes the wrong rules:\n%s", want, job)
 		}
 	}

@@ -91,15 +91,17 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 		g.Fetched(a.Context, f, out, c.Gather, c.place)
 	}
 	report := c.report(j, f)
-	report.Gathered, report.Statement = g.Done, checked.Statement
+	report.Gathered, report.Statement = g.Done, cli.Worded(checked.Statement)
 	c.show(a, s, j, f, report, sweep.Rows != nil)
 	return cmp.Or(g.Show(a.Say), verdict)
 }
 
+func (c *fetchCommand) withoutInputs() bool { return c.NoInputs || c.OnlyReduced || c.Out == "" }
+
 // download writes the results into out, with a progress bar.
 func (c *fetchCommand) download(a *app, s *cli.Session, checked referee.Report, j protocol.JobView, out string) (*publisher.FetchedChain, error) {
 	status, _ := a.StatusLine()
-	options := publisher.FetchOptions{OnlyReduced: c.OnlyReduced, WithoutInputs: c.NoInputs || c.OnlyReduced || c.Out == ""}
+	options := publisher.FetchOptions{OnlyReduced: c.OnlyReduced, WithoutInputs: c.withoutInputs()}
 	options.Progress = func(p publisher.Progress) {
 		if p.InputBytes > 0 {
 			status("Fetching programs and inputs: %s", quantity.BytesText(p.InputBytes))
@@ -147,7 +149,7 @@ func (c *fetchCommand) show(a *app, s *cli.Session, j protocol.JobView, f *publi
 	if !report.ResultRoot.IsZero() {
 		a.Say("Result root:  %s", report.ResultRoot)
 	}
-	if report.Complete {
+	if report.Complete && !c.withoutInputs() {
 		a.Say("Anyone with a copy of the directory can check it, offline, with:\n  %s", report.Verify)
 	} else {
 		a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
@@ -186,7 +188,7 @@ type fetchReport struct {
 	Verify      string      `json:"verify_command,omitempty"`
 
 	MissingInputs []string             `json:"missing_inputs,omitempty"`
-	Statement     protocol.Statement   `json:"statement,omitzero"`
+	Statement     cli.Statement        `json:"statement,omitzero"`
 	Gathered      []publisher.Gathered `json:"gathered,omitempty"`
 }
 

@@ -54,8 +54,8 @@ func (f *recomputeFlags) agreeToNative(a *app) error {
 func (f *recomputeFlags) wanted() bool { return f.Sample != nil || f.Bound != nil }
 
 // recompute samples the results in a directory, which came from a cluster unless its ID is zero.
-func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string, native bool) (referee.Report, error) {
-	if native && !f.AllowNative {
+func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string, verified *publisher.Report) (referee.Report, error) {
+	if verified.Native && !f.AllowNative {
 		if err := f.agreeToNative(a); err != nil {
 			return referee.Report{}, err
 		}
@@ -74,7 +74,7 @@ func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string, n
 		}
 		r.Offer(plan.Blobs)
 	}
-	report, err := r.CheckFolder(a.Context, dir)
+	report, err := r.CheckFolder(a.Context, dir, verified.Statement)
 	if publisher.CodeOf(err) == publisher.CodeCheckFailed {
 		err = terminal.WithExit(err, terminal.ExitInvalid)
 	}

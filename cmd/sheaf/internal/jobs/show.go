@@ -61,7 +61,9 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 		return nil
 	}
 	defer warnOfDamage(a, s, j)
-	known, err := s.Statement(a.Context, j)
+	tracing, cancel := context.WithTimeout(a.Context, 5*account.SlowAnswer) // the job may have thousands of sources
+	defer cancel()
+	known, err := s.Statement(tracing, j)
 	if err != nil {
 		a.Warn("could not find out how well the results are checked: %v", err)
 	}

@@ -124,7 +124,7 @@ func (c *VerifyCommand) Run(a *app) error {
 	c.show(a, r)
 	r.OK = r.OK && !r.Refuted
 	if r.OK && c.wanted() {
-		if r.sampled, err = c.recompute(a, cluster, c.Dir, report.Native); err != nil {
+		if r.sampled, err = c.recompute(a, cluster, c.Dir, &report.Report); err != nil {
 			return err
 		}
 		r.OK, r.Samples = r.sampled.Checked(), r.sampled.Findings
