@@ -148,8 +148,8 @@ func TestPlanChoosesHowResultsAreChecked(t *testing.T) {
 		want                  task.Check
 	}{
 		{"a.wasm", "50", "", twice},
-		{"a.wasm", "10_000", "", twice},
-		{"a.wasm", "10_001", "", bound},
+		{"a.wasm", "100_000", "", twice}, // its default sample could not show the bound
+		{"a.wasm", "110_000", "", bound},
 		{"a.wasm", "1e9", "{}", bound},
 		{"a.wasm", "1e9", "{max_attempts: 30}", task.Check{Replicate: 1, MaxAttempts: 30, Bound: 1_000_000}},
 		{"a.wasm", "1e9", "{trusted_sites: true}", task.Check{Replicate: 2, MaxAttempts: 16, TrustedSites: true}},

@@ -26,6 +26,9 @@ func needsLong(t *testing.T) {
 	}
 }
 
+// unchecked is how the publisher's table ends here: the volunteers' results are made up, and no sandbox can sample them.
+const unchecked = "exit 6: the results are NOT checked"
+
 func TestTableOfASweepThatIsCancelledAndContinued(t *testing.T) {
 	sweeptest.Run(t, 1, func(t *testing.T, c *sweeptest.Story) {
 		key, csv := c.Publisher.Key, tables.Flags{CSV: "-"}
@@ -51,7 +54,7 @@ func TestTableOfASweepThatIsCancelledAndContinued(t *testing.T) {
 			}
 			return (&tables.TableCommand{Job: "results", Flags: csv}).Run(a)
 		}), "\n0,2,0,2.50,final,\n1,5,1,,failed,")
-		sweeptest.WantOnce(t, c.Table(key, id, tables.Flags{Plot: "x=n,y=y"}), "y against n", "4 of 5 rows", "exit 0")
+		sweeptest.WantOnce(t, c.Table(key, id, tables.Flags{Plot: "x=n,y=y"}), "y against n", "4 of 5 rows", unchecked)
 		if _, err := os.Stat("plot.svg"); err != nil {
 			t.Error(err)
 		}
@@ -120,7 +123,7 @@ func TestFollowingATableSurvivesTheLeader(t *testing.T) {
 		c.Kill(c.LeaderNode())
 		c.Compute(3)
 		sweeptest.WantOnce(t, <-followed, `{"n":"1"},"state":"accepted"`, `{"n":"1"},"state":"final"`, `{"n":"2"},"state":"failed"`,
-			`{"n":"4"},"state":"final","exit":0,"ended":"done","values":{"y":4.50}}`, `"state":"done","tasks":4,"waiting":0}`+"\nexit 0")
+			`{"n":"4"},"state":"final","exit":0,"ended":"done","values":{"y":4.50}}`, `"state":"done","statement":`, `"tasks":4,"waiting":0}`+"\n"+unchecked)
 	})
 }
 
@@ -167,6 +170,6 @@ func TestCSVToTheNullDevice(t *testing.T) {
 	sweeptest.Run(t, 1, func(t *testing.T, c *sweeptest.Story) {
 		id := c.Publisher.Submit(c.Spec("sweep", "1"))
 		c.Compute(1)
-		sweeptest.WantOnce(t, c.Table(c.Publisher.Key, id, tables.Flags{CSV: os.DevNull}), "Wrote 1 row", "exit 0")
+		sweeptest.WantOnce(t, c.Table(c.Publisher.Key, id, tables.Flags{CSV: os.DevNull}), "Wrote 1 row", unchecked)
 	})
 }

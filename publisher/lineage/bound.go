@@ -67,7 +67,7 @@ func sum(a, b protocol.Statement) protocol.Statement {
 	both.Targeted = a.Targeted + b.Targeted
 	both.Disputed = a.Disputed + b.Disputed
 	both.Reported = a.Reported || b.Reported
-	both.Rate = min(rate(a), rate(b))
+	both.State, both.Rate = protocol.SampleSpotChecked, min(rate(a), rate(b))
 	return bounded(both, 0)
 }
 
