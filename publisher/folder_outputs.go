@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -112,4 +113,26 @@ func eachStored(root *os.Root, m *Manifest, spec *task.JobSpec, level uint8, fn 
 			return fn(storedIn(originalsFolder(level, l.Index), l), o.locate(right))
 		}
 	})
+}
+
+// CheckedOutput returns a reader that fails with mismatch if an output is longer than listed, or has another digest.
+func CheckedOutput(body io.ReadCloser, want task.OutputFile, mismatch error) io.ReadCloser {
+	return &checkedOutput{body, want, hashing.New(), mismatch}
+}
+
+type checkedOutput struct {
+	io.ReadCloser
+	want     task.OutputFile // Size counts down
+	sum      *hashing.Hasher
+	mismatch error
+}
+
+func (o *checkedOutput) Read(p []byte) (int, error) {
+	n, err := o.ReadCloser.Read(p)
+	o.sum.Write(p[:n])
+	o.want.Size -= int64(n)
+	if o.want.Size < 0 || err == io.EOF && o.sum.Digest() != o.want.Digest {
+		err = o.mismatch
+	}
+	return n, err
 }

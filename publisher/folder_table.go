@@ -17,7 +17,7 @@ import (
 )
 
 // ReadTable makes the table of a fetched folder: a row for each task, with provisional results, and with the right ones
-// where there are errata. It believes the outputs; Verify checks them.
+// where there are errata. It checks only the outputs that it reads; Verify checks everything.
 func ReadTable(dir string, r table.Reader) (t table.Table, m *Manifest, err error) {
 	t, m, err = readJobTable(dir, r)
 	if err != nil {
@@ -71,7 +71,8 @@ func tableOf(ctx context.Context, root *os.Root, m *Manifest, spec *task.JobSpec
 		result := table.Result{Exit: r.Exit, Why: r.Why, Provisional: provisional}
 		return cmp.Or(ctx.Err(), reader.ReadTask(table.OfTask(rows, r.Index), result, r.Files, func(k int) (io.Reader, error) {
 			file, err := openRegular(root, r.places[k].name)
-			return fileSection{io.NewSectionReader(file, r.places[k].offset, r.Files[k].Size), file}, err
+			section := fileSection{io.NewSectionReader(file, r.places[k].offset, r.Files[k].Size), file}
+			return CheckedOutput(section, r.Files[k], fmt.Errorf("%w: %s has been changed; fetch or run the job again", ErrNotVerified, r.places[k].name)), err
 		}))
 	}
 	if m.Provisional != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
@@ -119,6 +120,9 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *sweep, plans []*publi
 	first := sw.first.Job
 	if len(plans) == 0 {
 		a.Print(cli.Submission{Continues: first, Warnings: warnings})
+		if slices.ContainsFunc(sw.Jobs, func(j *cluster.SweepJob) bool { return j.View.Refuted() }) {
+			return publisher.Verdict(protocol.Statement{State: protocol.SampleRefuted}, false)
+		}
 		return nil
 	}
 	tasks := uint64(0)

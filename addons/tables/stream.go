@@ -192,7 +192,7 @@ func (s *stream) run(ctx context.Context, b batch) (o outcome, _ error) {
 		err = s.runOnCluster(ctx, b, dir)
 	}
 	o.Invalid = errors.As(err, new(invalidRows))
-	if code := publisher.CodeOf(err); o.Invalid || code == publisher.CodeCancelled || code == publisher.CodeForgotten || errors.Is(err, publisher.ErrWrongResults) {
+	if code := publisher.CodeOf(err); o.Invalid || code == publisher.CodeCancelled || code == publisher.CodeForgotten {
 		o.Failure = err.Error()
 		return o, nil
 	}
@@ -239,7 +239,7 @@ func (s *stream) runHere(ctx context.Context, b batch, dir string) error {
 }
 
 func (s *stream) runOnCluster(ctx context.Context, b batch, dir string) error {
-	id, err := s.submit(ctx, b)
+	id, err := s.submit(ctx, b, dir)
 	if err != nil {
 		return err
 	}
@@ -264,12 +264,20 @@ func (s *stream) runOnCluster(ctx context.Context, b batch, dir string) error {
 	return err
 }
 
-// submit returns the batch's job, which it submits unless that has happened before.
-func (s *stream) submit(ctx context.Context, b batch) (id task.JobID, err error) {
+// submit returns the batch's job, which it submits unless that has happened before. If an earlier job had wrong results, it
+// is replaced by one with a longer name.
+func (s *stream) submit(ctx context.Context, b batch, dir string) (id task.JobID, err error) {
 	s.turns <- struct{}{} // the others end with ctx
 	defer func() { <-s.turns }()
-	if b.Again {
-		if id, err = s.find(ctx, b.Name); publisher.CodeOf(err) != publisher.CodeUnknownName {
+	for ; b.Again; b.Name += "r" {
+		j, err := s.find(ctx, b.Name)
+		if publisher.CodeOf(err) == publisher.CodeUnknownName {
+			break
+		}
+		if err != nil || !j.Refuted() {
+			return j.Job, err
+		}
+		if err := fsutil.RemoveAll(dir); err != nil {
 			return id, err
 		}
 	}
@@ -278,18 +286,19 @@ func (s *stream) submit(ctx context.Context, b batch) (id task.JobID, err error)
 		id, err = s.session.SubmitOnce(ctx, plan, s.a.Say)
 	}
 	if protocol.HasCode(err, protocol.CodeReusedNumber) { // the request of a killed command has just arrived
-		return s.find(ctx, b.Name)
+		j, err := s.find(ctx, b.Name)
+		return j.Job, err
 	}
 	return id, err
 }
 
-func (s *stream) find(ctx context.Context, name string) (task.JobID, error) {
+func (s *stream) find(ctx context.Context, name string) (none protocol.JobView, _ error) {
 	jobs, err := s.session.Find(ctx, name)
 	if err != nil {
-		return task.JobID{}, err
+		return none, err
 	}
 	if !s.session.Owns(jobs[0]) {
-		return task.JobID{}, publisher.CodeUnknownName.Errorf("only another account has a job of this name; start the stream again")
+		return none, publisher.CodeUnknownName.Errorf("only another account has a job of this name; start the stream again")
 	}
-	return jobs[0].Job, nil
+	return s.session.Job(ctx, jobs[0].Job) // a list has no samples
 }

@@ -68,7 +68,7 @@ func (sw *sweep) warnings(plans ...*publisher.Plan) (warnings []string) {
 		switch v := j.View; {
 		case !publisher.Cancelled.Is(v.State):
 		case v.Refuted():
-			warnings = append(warnings, fmt.Sprintf("Job %s was stopped because of wrong results, so its unfinished tasks are not continued. Submit the whole sweep again.", v.Job))
+			warnings = append(warnings, fmt.Sprintf("Job %s has wrong results, so its unfinished tasks are not continued. Submit the whole sweep again.", v.Job))
 		case v.Reason != "":
 			warnings = append(warnings, fmt.Sprintf("An operator cancelled job %s, and may cancel its continuation too. Reason: %q", v.Job, v.Reason))
 		}

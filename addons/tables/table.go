@@ -99,7 +99,7 @@ func (c *TableCommand) ofChainFolder(p *Printer) error {
 // printFolder prints a directory's table with its stored statement.
 func (c *TableCommand) printFolder(p *Printer, t table.Table, author task.Key, name, state string) error {
 	if t.Statement.Is(protocol.SampleUncertified) {
-		t.Statement.Why = "the directory records no sample. sheaf job fetch draws one, and so does sheaf verify with --sample N"
+		t.Statement.Why = "the directory records no sample. To draw one, fetch the job again"
 	}
 	verdict := publisher.Verdict(t.Statement, c.Owes(author))
 	if err := withhold(verdict, c.Sample < 0); err != nil {

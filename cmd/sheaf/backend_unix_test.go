@@ -152,8 +152,11 @@ func runOn(t *testing.T, backend publisher.Backend, dir string, cancel bool) str
 	out, rows := t.TempDir(), table.Table{}
 	status, outcome := backend.Watch(ctx, id, func(s publisher.Status) {
 		rows, err = backend.Table(ctx, id, table.Reader{})
-		check(err)
-		check(backend.Fetch(ctx, id, out))
+		for _, err := range []error{err, backend.Fetch(ctx, id, out)} {
+			if s.State != publisher.Running || publisher.CodeOf(err) != publisher.CodeUnchecked {
+				check(err)
+			}
+		}
 		if cancel && s.Done > 0 && len(rows.Rows) > 1 {
 			check(backend.Cancel(ctx, id))
 		}

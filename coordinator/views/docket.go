@@ -33,7 +33,9 @@ func (s *Reader) Docket(scope protocol.Scope, reader task.Key) ([]protocol.Case,
 				c := caseOf(v, n, scope)
 				j, _ := v.Job(n)
 				if !scope.Job.IsZero() && now-j.Moved >= atStake(j, v.Stage(stage)) { // a standing referee never gives up on a job
-					if stall := v.Trust.Stalled(stage); stall != nil && stall.Convicted > j.Submitted-recently {
+					stall := v.Trust.Stalled(stage)
+					hopeless := stall != nil && v.Trust.ReviewsDue(&state.Review{Stage: stage, Single: true}, now) == 0 // or single results will do
+					if hopeless && stall.Convicted > j.Submitted-recently {
 						stalls[len(cases)], c.Deserted = stall, now-max(j.Submitted, j.Moved, stall.Convicted)
 					}
 				}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // Get reads the JSON document at path. The request is signed if the account has a key.
@@ -95,4 +96,16 @@ func (b *Stream) Close() error {
 		return nil
 	}
 	return b.body.Close()
+}
+
+// Errata returns all of a job's corrections.
+func (a *Account) Errata(ctx context.Context, id task.JobID) (all []protocol.ErratumView, _ error) {
+	for from := uint64(0); ; {
+		page, err := Get[protocol.ErratumPage](ctx, a, protocol.ErrataPath(id, from, protocol.MaxPage))
+		all = append(all, page.Errata...)
+		if err != nil || page.Done || page.Next <= from {
+			return all, err
+		}
+		from = page.Next
+	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/table"
@@ -325,27 +324,10 @@ func (sw *sweep) read(ctx context.Context, rows []table.Row, job task.JobID, r p
 		if inline == nil {
 			body, err = ownSource{source{sw.client}}.AcceptedOutput(ctx, job, r.Index, k)
 		}
-		return &checkedOutput{body, r.Files[k], hashing.New()}, err
+		return publisher.CheckedOutput(body, r.Files[k], errOtherBytes), err
 	})
 	if err != nil {
 		return fmt.Errorf("outputs of task %d: %w", rows[0].Task, err)
 	}
 	return nil
-}
-
-// checkedOutput fails with errOtherBytes if an output is longer than listed, or has a different digest.
-type checkedOutput struct {
-	io.ReadCloser
-	want task.OutputFile // Size counts down
-	sum  *hashing.Hasher
-}
-
-func (o *checkedOutput) Read(p []byte) (int, error) {
-	n, err := o.ReadCloser.Read(p)
-	o.sum.Write(p[:n])
-	o.want.Size -= int64(n)
-	if o.want.Size < 0 || err == io.EOF && o.sum.Digest() != o.want.Digest {
-		err = errOtherBytes
-	}
-	return n, err
 }

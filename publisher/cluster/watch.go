@@ -28,7 +28,7 @@ func (c *Client) Watch(ctx context.Context, id task.JobID, progress func(publish
 	if status.State == publisher.Cancelled { // its results are checked if somebody reads them
 		report.Statement, err = c.Statement(ctx, status.View)
 	} else {
-		report, err = c.Check(ctx, table.Reader{}, status.View)
+		report, err = c.checkUpTo(ctx, status.View)
 	}
 	if err != nil {
 		return status, err
@@ -41,6 +41,21 @@ func (c *Client) Watch(ctx context.Context, id task.JobID, progress func(publish
 		return status, err
 	}
 	return status, c.Outcome(ctx, status.View)
+}
+
+// checkUpTo checks a job together with the earlier jobs of its sweep that have ended.
+func (c *Client) checkUpTo(ctx context.Context, j protocol.JobView) (referee.Report, error) {
+	var earlier []protocol.JobView
+	if !j.Continues.IsZero() {
+		all, err := c.jobsOfSweep(ctx, j.Job)
+		if err != nil {
+			return referee.Report{}, err
+		}
+		earlier = slices.DeleteFunc(all, func(v protocol.JobView) bool {
+			return v.Job == j.Job || v.Submitted > j.Submitted || v.Forgotten() || publisher.Running.Is(v.State)
+		})
+	}
+	return c.Check(ctx, table.Reader{}, append(earlier, j)...)
 }
 
 // Await is the job's referee until it has ended. Unlike Watch, it says nothing about the results.
@@ -81,6 +96,9 @@ func (c *Client) poll(ctx context.Context, id task.JobID, check func() (more boo
 // Outcome returns nil if a job that has ended was successful. For a chain, it also checks the final steps' tasks.
 func (c *Client) Outcome(ctx context.Context, j protocol.JobView) error {
 	err := publisher.StatusOf(j).Err()
+	if publisher.CodeOf(err) == publisher.CodeTasksFailed && c.failuresCorrected(ctx, j) {
+		return nil
+	}
 	if publisher.CodeOf(err) == publisher.CodeTasksFailed {
 		return fmt.Errorf("%w; see them with: sheaf job show %s --server %s", err, j.Job, c.account.Servers())
 	}
@@ -105,6 +123,27 @@ func (c *Client) Outcome(ctx context.Context, j protocol.JobView) error {
 		}
 	}
 	return nil
+}
+
+// failuresCorrected reports whether errata have made up for all of a job's failed tasks, which its view still counts.
+func (c *Client) failuresCorrected(ctx context.Context, j protocol.JobView) bool {
+	var failed uint64
+	for _, l := range j.Levels {
+		failed += l.Errors + l.Failed
+	}
+	if j.Errata < failed {
+		return false
+	}
+	errata, _ := c.account.Errata(ctx, j.Job) // without them, the failures stand
+	for _, e := range errata {
+		if e.Now.Exit != 0 {
+			return false
+		}
+		if e.Was.Exit != 0 {
+			failed--
+		}
+	}
+	return failed == 0
 }
 
 // CurrentJob returns a running job of a chain. If there is none, or it cannot be read, it returns the chain itself.

@@ -54,7 +54,7 @@ func State(ctx context.Context, c Cluster, judge Judge, views ...protocol.JobVie
 
 // stale says which job has read a result that was corrected later, since errata do not reach such a job.
 func (w *walk) stale(ctx context.Context, corrected map[task.JobID]bool) (why string, _ error) {
-	const text = "they were computed from a result of job %s that turned out to be wrong. Compute them again from its correction, which sheaf job fetch saves"
+	const text = "they were computed from a result of job %s that turned out to be wrong. %s"
 	for _, j := range w.jobs {
 		if !corrected[j.ID] || len(j.Read) == 0 {
 			continue
@@ -68,7 +68,7 @@ func (w *walk) stale(ctx context.Context, corrected map[task.JobID]bool) (why st
 			_, found := slices.BinarySearch(read, e.Index)
 			return found && e.Level == 0
 		}) {
-			return fmt.Sprintf(text, j.ID), nil
+			return fmt.Sprintf(text, j.ID, "Fetch that job, and name its corrected files in the input column"), nil
 		}
 	}
 	first := slices.IndexFunc(w.jobs, func(j *Job) bool { return corrected[j.ID] })
@@ -84,7 +84,7 @@ func (w *walk) stale(ctx context.Context, corrected map[task.JobID]bool) (why st
 			for _, r := range step.Rounds {
 				misprinted := step.MaxRounds > 0 && corrected[r.Job] && !r.Reused // its line in the chain's table is not corrected
 				if w.byID[r.Job] != nil && (r.Marked || misprinted) {
-					return fmt.Sprintf(text, w.jobs[first].ID), nil
+					return fmt.Sprintf(text, w.jobs[first].ID, "Submit the chain again"), nil
 				}
 			}
 		}

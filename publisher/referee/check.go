@@ -130,7 +130,8 @@ func (c *check) awaitErrata(ctx context.Context, f Finding) (obstacle string) {
 	var last publisher.Status
 	moved, said := time.Now(), time.Now()
 	err := c.serve(ctx, protocol.Scope{Job: f.Job}, func(cases []protocol.Case) bool {
-		if len(cases) == 0 || slices.ContainsFunc(cases, func(c protocol.Case) bool { return c.Deserted > 5_000 }) {
+		deserted := slices.ContainsFunc(cases, func(c protocol.Case) bool { return c.Deserted > 0 })
+		if len(cases) == 0 || deserted && time.Since(moved) > grace {
 			return false
 		}
 		v, err := c.jobView(ctx, cases[0].Job)
@@ -247,7 +248,9 @@ func (c *check) announce(ctx context.Context, j *job, v protocol.JobView, f *Fin
 			f.Why += ". The cluster cannot correct these results. Make sure that the program does not depend on the date or on chance, and submit the job again with --watch"
 		}
 		return v
-	case j.cancelled && !hasLies(x.Wrong), !j.cancelled && !f.Checked():
+	case j.cancelled && hasLies(x.Wrong):
+		f.Why += ". A cancelled job gets no errata, so submit it again"
+	case j.cancelled, !f.Checked():
 		return v
 	case v.Refuted() && (!j.corrected || f.Unchecked > 0): // a luckier sample cannot undo that
 		return v

@@ -174,12 +174,12 @@ func (s *sampler) own(ctx context.Context, i uint64) (own, error) {
 // How soon and how often a long sample says how far it is.
 const (
 	firstProgress = 5 * time.Second
-	progressEvery = 30 * time.Second
+	progressEvery = 15 * time.Second
 )
 
 // progress returns a function that tells the user how far the comparison is, until its context ends.
 func (c *comparison) progress(required, optional [][]place) func(context.Context) {
-	least, all := c.count(required...), c.count(required...)+c.count(optional...)
+	least, all := c.count(required...), min(c.units.count, c.count(required...)+c.count(optional...))
 	var cached, work uint64
 	for _, piece := range slices.Concat(required, optional) {
 		if c.knowsAll(piece) {
@@ -194,7 +194,7 @@ func (c *comparison) progress(required, optional [][]place) func(context.Context
 		began := time.Now()
 		for pause := firstProgress; pace.Sleep(ctx, pause); pause = max(progressEvery, time.Since(began)/5) {
 			c.mu.Lock()
-			done := max(c.done, cached)
+			done := min(all, max(c.done, cached))
 			c.mu.Unlock()
 			if done > cached {
 				each = time.Since(began) / time.Duration(done-cached)

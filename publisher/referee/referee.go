@@ -147,13 +147,6 @@ func (t tracer) Page(ctx context.Context, _ *task.JobSpec, d task.Digest) ([]byt
 	return b, err
 }
 
-func (t tracer) Errata(ctx context.Context, id task.JobID) (all []protocol.ErratumView, _ error) {
-	for from := uint64(0); ; {
-		page, err := account.Get[protocol.ErratumPage](ctx, t.account, protocol.ErrataPath(id, from, protocol.MaxPage))
-		all = append(all, page.Errata...)
-		if err != nil || page.Done || page.Next <= from {
-			return all, err
-		}
-		from = page.Next
-	}
+func (t tracer) Errata(ctx context.Context, id task.JobID) ([]protocol.ErratumView, error) {
+	return t.account.Errata(ctx, id)
 }

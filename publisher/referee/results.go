@@ -90,7 +90,7 @@ func (j *job) readLevel(ctx context.Context, level uint8, files bool, wanted fun
 // clusterResults reads a job's results from its cluster, including the provisional ones.
 func (r *Referee) clusterResults(id task.JobID, spec *task.JobSpec) results {
 	return func(ctx context.Context, level uint8, files bool, fn func(uint64, result)) error {
-		all, err := tracer{r}.Errata(ctx, id)
+		all, err := r.account.Errata(ctx, id)
 		if err != nil {
 			return err
 		}

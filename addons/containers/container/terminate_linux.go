@@ -16,7 +16,8 @@ import (
 // the PID namespace, and otherwise does nothing.
 var terminationHandler uintptr
 
-const exitTerminated = child.ExitTerminated // for the assembler
+//lint:ignore U1000 the assembler reads it
+const exitTerminated = child.ExitTerminated
 
 // exitOnTermination installs that handler for SIGTERM. It keeps the flags and the mask of Go's own handler.
 func exitOnTermination() error {

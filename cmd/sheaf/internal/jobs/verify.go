@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/commons"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
@@ -141,6 +142,9 @@ func (c *VerifyCommand) conclude(a *app, r verifyResult) error {
 		return terminal.Told(terminal.ExitInvalid)
 	case len(r.Samples) > 0:
 		a.Say("%s", r.sampled)
+		if !r.OK && strings.Contains(r.sampled.Why, referee.ErrMissing.Error()) {
+			a.Say("Ask the author for the job's files, and add --from JOBFILE.")
+		}
 		if !r.OK {
 			return terminal.Told(terminal.ExitFailed)
 		}
