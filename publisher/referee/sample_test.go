@@ -37,15 +37,21 @@ type fixture struct {
 
 func newFixture(t *testing.T, tasks int) *fixture {
 	t.Helper()
+	program, err := filepath.Abs("../../cmd/sheaf/testdata/add.wasm")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return newFixtureOf(t, fmt.Sprintf(`{project: sums, program: %q, args: ["{x}"], split: {grid: {x: 1..%d}}}`, program, tasks))
+}
+
+func newFixtureOf(t *testing.T, jobFile string) *fixture {
+	t.Helper()
 	dir := t.TempDir()
 	for _, name := range []string{"XDG_CACHE_HOME", "XDG_DATA_HOME", "HOME"} {
 		t.Setenv(name, dir)
 	}
 	f := &fixture{t: t}
-	program, err := filepath.Abs("../../cmd/sheaf/testdata/add.wasm")
-	f.check(err)
-	text := fmt.Appendf(nil, `{project: sums, program: %q, args: ["{x}"], split: {grid: {x: 1..%d}}}`, program, tasks)
-	f.check(os.WriteFile(filepath.Join(dir, "job.yaml"), text, 0o600))
+	f.check(os.WriteFile(filepath.Join(dir, "job.yaml"), []byte(jobFile), 0o600))
 	file, err := publisher.Load(dir)
 	f.check(err)
 	plan, err := file.Plan(t.Context())

@@ -225,15 +225,18 @@ def test_colluding_liars_cannot_pass_unnoticed(machines):
             wrong.append(result.index)
         return [{"n": result["n"] + 2, "start": None}] if result.ok and result["n"] < 80 else None
 
+    with pytest.raises(sheaf.Error) as error:
+        sheaf.connect().stream("job.yaml", independent(2), advance, directory="s")
+    assert error.value.code == "check_failed" and sheaf.weakest_statement().state == "refuted"
+
+    machines.volunteer("a")
+    machines.volunteer("b")
     try:
-        statement = sheaf.connect().stream("job.yaml", independent(2), advance, directory="s")
-    except sheaf.Error as error:
-        assert error.code == "check_failed" and sheaf.weakest_statement().state == "refuted"
-        with pytest.raises(sheaf.Error) as again:
-            sheaf.connect().stream("job.yaml", [], print, directory="s")
-        assert again.value.code == "check_failed"
-    else:  # the first lies were caught, and their tasks were handed on as failed
-        assert not wrong and 20 <= statement.units < 60
+        statement = sheaf.connect().stream("job.yaml", [], advance, directory="s")
+    except sheaf.Error as again:
+        assert wrong and "already used" in str(again)
+    else:  # the first lies were caught, and their tasks have been computed again
+        assert not wrong and statement.units == 82
 
 
 def test_a_cancelled_job_is_handed_on_as_failed(machines):

@@ -1,0 +1,30 @@
+package referee
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/sheafgrid/sheaf/lab/imagetest"
+	"github.com/sheafgrid/sheaf/lab/slow"
+	"github.com/sheafgrid/sheaf/publisher/local"
+)
+
+// An honest volunteer's machine was switched off in mid-task, and the program does not resume exactly.
+func TestAnInexactResumptionConvictsNobody(t *testing.T) {
+	slow.Test(t)
+	tools, err := imagetest.Tools("sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	image := imagetest.Save(t, "sh.tar", imagetest.Tar(tools...))
+	const script = `if test -e begun; then echo resumed; else : >begun; i=0; while test $i -lt 500000; do i=$((i+1)); done; echo whole; fi`
+	f := newFixtureOf(t, fmt.Sprintf(`{project: sums, name: a, image: %q, image_version: 2, command: [sh, -c, %q], results: [stdout],
+		checkpoint: files, split: {grid: {x: [1]}}}`, image, script))
+	f.returned[0] = printing("resumed\n")
+	if _, err := f.fix(t.Context(), nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.mismatch(t.Context(), 0, []string{local.Class().CPU}); err != errUnstable {
+		t.Errorf("got %v, want the program to be blamed", err)
+	}
+}
