@@ -191,6 +191,9 @@ func (s *stream) run(ctx context.Context, b batch) (o outcome, _ error) {
 	default:
 		err = s.runOnCluster(ctx, b, dir)
 	}
+	if errors.Is(err, publisher.ErrWrongResults) {
+		return o, fmt.Errorf("%w. None of them was handed on. Start the stream again when other volunteers have joined", err)
+	}
 	o.Invalid = errors.As(err, new(invalidRows))
 	if code := publisher.CodeOf(err); o.Invalid || code == publisher.CodeCancelled || code == publisher.CodeForgotten {
 		o.Failure = err.Error()

@@ -177,6 +177,8 @@ const (
 	progressEvery = 15 * time.Second
 )
 
+const instructionsPerNanosecond = 4 // on one core, for the first estimate
+
 // progress returns a function that tells the user how far the comparison is, until its context ends.
 func (c *comparison) progress(required, optional [][]place) func(context.Context) {
 	least, all := c.count(required...), min(c.units.count, c.count(required...)+c.count(optional...))
@@ -189,7 +191,10 @@ func (c *comparison) progress(required, optional [][]place) func(context.Context
 			work += c.claimed[p.task].work / max(1, c.units.size(place{p.task, whole})) * c.units.size(p)
 		}
 	}
-	each := time.Duration(work / max(1, all) / uint64(c.parallel())) // a core executes about one instruction in a nanosecond
+	each := time.Duration(work / max(1, all) / uint64(c.parallel()))
+	if !c.native(c.level) {
+		each /= instructionsPerNanosecond
+	}
 	return func(ctx context.Context) {
 		began := time.Now()
 		for pause := firstProgress; pace.Sleep(ctx, pause); pause = max(progressEvery, time.Since(began)/5) {
@@ -200,6 +205,9 @@ func (c *comparison) progress(required, optional [][]place) func(context.Context
 				each = time.Since(began) / time.Duration(done-cached)
 			}
 			left := max(each*time.Duration(least-min(least, done)), min(each*time.Duration(all-done), time.Until(c.until)), time.Second)
+			if done == cached { // the first tasks have been running all along
+				left = max(left-time.Since(began), time.Since(began)/4)
+			}
 			c.Say("Checking job %s on this machine: %s of up to %s %ss are recomputed, with about %s left.",
 				c.id, quantity.Grouped(done), quantity.Grouped(all), cmp.Or(c.units.name, "task"), quantity.DurationText(left.Round(time.Second)))
 		}
