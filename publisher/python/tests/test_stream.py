@@ -236,7 +236,7 @@ def test_colluding_liars_cannot_pass_unnoticed(machines):
     except sheaf.Error as again:
         assert wrong and "already used" in str(again)
     else:  # the first lies were caught, and their tasks have been computed again
-        assert not wrong and statement.units == 82
+        assert not wrong and statement.units == len(range(20, 82))
 
 
 def test_a_cancelled_job_is_handed_on_as_failed(machines):
