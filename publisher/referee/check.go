@@ -62,6 +62,7 @@ type check struct {
 	suspects []uint64 // the tasks of a stream's job that convicted accounts have returned
 	budget   budget
 	findings []Finding
+	deserted bool // errata did not come, so it is no use waiting for those of further jobs
 }
 
 func (c *check) run(ctx context.Context) (Report, error) {
@@ -98,11 +99,12 @@ func (c *check) judge(ctx context.Context, l *lineage.Job) (protocol.Statement, 
 		on.pooled, on.read = true, c.suspects
 	}
 	f, err := c.checkJob(ctx, v, on)
-	for healed := validation.Round(0); err == nil && f.correctable && healed < validation.LastRound; healed++ {
+	for healed := validation.Round(0); err == nil && f.correctable && !c.deserted && healed < validation.LastRound; healed++ {
 		before := v.Errata
 		obstacle := c.awaitErrata(ctx, f)
 		if v, err = c.jobView(ctx, v.Job); err != nil || v.Errata == before {
 			f.Why += ". " + obstacle
+			c.deserted = true
 			break
 		}
 		f, err = c.checkJob(ctx, v, on)
