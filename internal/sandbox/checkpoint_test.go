@@ -214,10 +214,6 @@ func compare(t *testing.T, got, want sandbox.Outcome) {
 
 func TestRunInterruptedResumesWhateverCanBeSaved(t *testing.T) {
 	for name, q := range saved(t) {
-		q.Inputs = []sandbox.InputFile{file("steps", "12 16 1")}
-		if q.Args != nil {
-			q.Args = []string{"5", "1000"}
-		}
 		o, resumed, err := runner(t).RunInterrupted(t.Context(), q, time.Hour, nil) // it ends long before that
 		if err != nil || !resumed || !q.Resumable() {
 			t.Fatalf("%s: resumable: %t; resumed: %t; %v", name, q.Resumable(), resumed, err)
