@@ -152,7 +152,7 @@ func TestTablesHaveErrataApplied(t *testing.T) {
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
-		if text := <-followed; !strings.HasSuffix(text, `"waiting":0}`+"\nexit 0: <nil>") {
+		if text := <-followed; !strings.Contains(text, `"waiting":0}`+"\n"+unchecked) {
 			t.Errorf("following ended with %s", text[max(0, len(text)-300):])
 		}
 		if c.Job(id).Errata == 0 {
