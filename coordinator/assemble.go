@@ -178,7 +178,7 @@ func (a *Assembly) openAPI() {
 	receiver := uploads.New(up)
 	signed.Upload = receiver.PutFor
 	a.api = httpapi.New(httpapi.Config{
-		Node: a.Node, Dispatch: a.dispatch, Log: log, Members: a.members, Public: public, Outputs: uploaded, Private: files, DirectPublic: up.Public.Direct,
+		URL: id.URL, Node: a.Node, Dispatch: a.dispatch, Log: log, Members: a.members, Public: public, Outputs: uploaded, Private: files, DirectPublic: up.Public.Direct,
 		Views: reader, Forward: forwarder, Requests: signed, Uploads: receiver,
 		Holds: p.Public.Has, Refusal: a.refusal, Logger: logger,
 	})
@@ -190,7 +190,7 @@ func (a *Assembly) openAPI() {
 		a.hooks = p.Addons.Attach(addon.Core{
 			Cluster: id.Cluster, URL: id.URL, Dir: p.Dir, Node: a.Node, Members: a.members, Log: log, Public: public, Outputs: uploaded, Views: reader,
 			Forward: forwarder, Requests: signed, Uploads: receiver, API: a.api, OpenAPI: httpapi.OpenAPI, Refusal: a.refusal, Logger: logger,
-			ServerPin: p.Front.ServerPin, Signer: a.api.Signer, Visitor: a.api.Visitor, Session: a.api.Session, TaskLog: a.dispatch.TaskLog,
+			ServerPin: p.Front.ServerPin, Signer: a.api.Signer, Visitor: a.api.Visitor, SetSession: a.api.SetSession, TaskLog: a.dispatch.TaskLog,
 			OperatorOnly: a.api.OperatorOnly, HoldBlobs: a.reclaim.Hold,
 			Probes: addon.Probes{
 				Identity: id, Program: p.Program, Node: a.Node, Public: p.Public, Outputs: p.Outputs, HasBucket: p.Bucket != nil,

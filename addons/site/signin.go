@@ -3,22 +3,18 @@ package site
 import (
 	"crypto/rand"
 	"net/http"
-	"strings"
 	"sync"
-	"time"
 
 	"github.com/sheafgrid/sheaf/addons/site/web"
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/lru"
+	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-const (
-	sessionLife = 12 * time.Hour
-	maxCodes    = 1 << 14
-)
+const maxCodes = 1 << 14
 
 // codes are the sign-in codes that this node has issued as the leader. No other node knows them, so none works twice.
 type codes struct {
@@ -52,11 +48,14 @@ func (s *Site) issueCode(r *http.Request) (any, error) {
 
 // signIn exchanges a code for a cookie.
 func (s *Site) signIn(w http.ResponseWriter, r *http.Request) error {
+	if r.Method == http.MethodHead { // a link checker must not use the code up
+		return nil
+	}
 	account, ok := s.codes.take(answer.Query(r, "code"), s.Node.Now())
 	if !ok {
 		return protocol.Refuse(protocol.CodeNotAllowed, "this link has expired, has been used, or was not copied completely; get a new one with sheaf job open")
 	}
-	s.setSession(w, s.Session(account, s.Node.Now()+task.Millis(sessionLife.Milliseconds())), int(sessionLife.Seconds()))
+	s.SetSession(w, account)
 	next := "/jobs"
 	if job, err := task.ParseJobID(answer.Query(r, "job")); err == nil {
 		next += "/" + job.String()
@@ -65,18 +64,26 @@ func (s *Site) signIn(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// signOut deletes the browser's cookie, and has the leader end all sign-ins of its account, so that no copy works either.
 func (s *Site) signOut(w http.ResponseWriter, r *http.Request) error {
-	s.setSession(w, "", -1)
-	http.Redirect(w, r, "/", http.StatusSeeOther)
+	s.SetSession(w, task.Key{})
+	if err := s.atLeader(w, r, s.endSignIns); err != nil {
+		return notSignedOut(err)
+	}
 	return nil
 }
 
-func (s *Site) setSession(w http.ResponseWriter, value string, seconds int) {
-	w.Header().Set("Cache-Control", "no-store")
-	http.SetCookie(w, &http.Cookie{
-		Name: answer.SessionCookie, Value: value, Path: "/", MaxAge: seconds,
-		HttpOnly: true, Secure: strings.HasPrefix(s.URL, "https:"), SameSite: http.SameSiteLaxMode,
-	})
+func (s *Site) endSignIns(r *http.Request) (next string, _ error) {
+	if account := s.Visitor(r); !account.IsZero() {
+		if _, err := s.Node.Propose(r.Context(), &state.SignOut{Account: account}); err != nil {
+			return "", notSignedOut(err)
+		}
+	}
+	return "/", nil
+}
+
+func notSignedOut(err error) error {
+	return protocol.Refuse(protocol.CodeConflict, "this browser has signed out, but the cluster could not end your sign-in (%v); it expires within 12 hours, or when you next sign out", err)
 }
 
 // personal sends the requests of accounts to the leader, since only it knows for sure what they may see.
@@ -99,16 +106,21 @@ func (s *Site) sameOrigin(serve answer.Handler) answer.Handler {
 	})
 }
 
-// form returns the handler for a button, which acts on the leader and returns the page to go to.
-func (s *Site) form(act func(*http.Request) (next string, _ error)) answer.Handler {
-	return s.sameOrigin(func(w http.ResponseWriter, r *http.Request) error {
-		return s.Requests.AtLeader(w, r, 1<<10, func([]byte) {
-			if next, err := act(r); err != nil {
-				s.sendRefusal(w, err)
-			} else {
-				http.Redirect(w, r, next, http.StatusSeeOther)
-			}
-		})
+// action is what a button does. It returns the page to go to.
+type action func(*http.Request) (next string, _ error)
+
+// form returns the handler for a button.
+func (s *Site) form(act action) answer.Handler {
+	return s.sameOrigin(func(w http.ResponseWriter, r *http.Request) error { return s.atLeader(w, r, act) })
+}
+
+func (s *Site) atLeader(w http.ResponseWriter, r *http.Request, act action) error {
+	return s.Requests.AtLeader(w, r, 1<<10, func([]byte) {
+		if next, err := act(r); err != nil {
+			s.sendRefusal(w, err)
+		} else {
+			http.Redirect(w, r, next, http.StatusSeeOther)
+		}
 	})
 }
 

@@ -66,10 +66,10 @@ type Core struct {
 	Logger   *slog.Logger
 	Probes   Probes
 
-	ServerPin    func() task.Digest                 // returns the fingerprint of this node's TLS key, or zero if clients need none
-	Signer       func(*http.Request) task.Key       // returns the key that signed a GET request, or zero
-	Visitor      func(*http.Request) task.Key       // is like Signer, but also knows browsers that have signed in; for the leader only
-	Session      func(task.Key, task.Millis) string // returns the cookie for such a browser
+	ServerPin    func() task.Digest                  // returns the fingerprint of this node's TLS key, or zero if clients need none
+	Signer       func(*http.Request) task.Key        // returns the key that signed a GET request, or zero
+	Visitor      func(*http.Request) task.Key        // is like Signer, but also knows browsers that have signed in; for the leader only
+	SetSession   func(http.ResponseWriter, task.Key) // signs a browser in; the zero key deletes its cookie
 	TaskLog      func(task.StageID, uint64) (protocol.TaskLog, bool)
 	OperatorOnly func(*http.Request, protocol.Role) error // refuses a request unless an operator with that role signed it
 	HoldBlobs    func(*http.Request)                      // keeps an operator from reclaiming space during a request, and shortly after

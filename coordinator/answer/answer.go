@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -55,12 +56,12 @@ func Unreadable(what string, digest task.Digest, err error) error {
 	return fmt.Errorf("%s %s: %w", what, digest, err)
 }
 
-// SessionCookie is the name of the cookie of a browser that has signed in.
-const SessionCookie = "sheaf-session"
+// SessionCookie is part of the name of the cookie of a browser that has signed in.
+const SessionCookie = "sheaf-session-"
 
 // Personal reports whether a request claims to come from an account, so that caches must not store the response.
 func Personal(r *http.Request) bool {
-	return r.Header.Get(protocol.HeaderKey) != "" || len(r.CookiesNamed(SessionCookie)) > 0
+	return r.Header.Get(protocol.HeaderKey) != "" || strings.Contains(r.Header.Get("Cookie"), SessionCookie)
 }
 
 // Query returns a query parameter. Unlike Request.FormValue, it never reads the body, which has no size limit here.

@@ -169,7 +169,7 @@ var operations = []operation{
 	{route: "GET /bring", summary: "How to bring a computation", answer: html},
 	{route: "GET /join/{code}", summary: "How to use an invitation", answer: html},
 	{route: "GET /signin", summary: "Exchanges a code for a session cookie, and redirects", query: []string{"code", "job"}},
-	{route: "POST /signout", summary: "Deletes the session cookie, and redirects"},
+	{route: "POST /signout", summary: "Ends the account's sign-ins in all browsers, and redirects"},
 	{route: "POST /jobs/{job}/cancel", summary: "Cancels a job of the account that has signed in, and redirects"},
 	{route: "POST /jobs/{job}/retry", summary: "Retries the failed tasks of a job of the account that has signed in, and redirects"},
 	{route: "GET /api", summary: "What programs can read, for people", answer: html},

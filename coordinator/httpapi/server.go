@@ -32,6 +32,7 @@ type Store = archive.Blobs
 
 // Config holds the dependencies of a Server.
 type Config struct {
+	URL             string // where clients reach this node
 	Node            *consensus.Node
 	Dispatch        *dispatch.Dispatcher
 	Log             *ledgerlog.Log

@@ -1,9 +1,6 @@
 package httpapi
 
 import (
-	"crypto/hmac"
-	"encoding/base64"
-	"encoding/binary"
 	"net/http"
 	"slices"
 	"strings"
@@ -30,27 +27,7 @@ func (s *Server) Visitor(r *http.Request) task.Key {
 	if key := s.Signer(r); !key.IsZero() {
 		return key
 	}
-	cookie, err := r.Cookie(answer.SessionCookie)
-	if err != nil {
-		return task.Key{}
-	}
-	const keySize, timeSize = len(task.Key{}), 8
-	b, _ := base64.RawURLEncoding.DecodeString(cookie.Value)
-	if len(b) < keySize+timeSize {
-		return task.Key{}
-	}
-	key, until := task.Key(b[:keySize]), task.Millis(binary.BigEndian.Uint64(b[keySize:]))
-	if until <= s.Node.Now() || !hmac.Equal([]byte(cookie.Value), []byte(s.Session(key, until))) {
-		return task.Key{}
-	}
-	return key
-}
-
-// Session returns the value of a cookie that stands for an account until some time.
-func (s *Server) Session(account task.Key, until task.Millis) string {
-	b := binary.BigEndian.AppendUint64(account[:], uint64(until))
-	s.Node.View(func(v *state.State) { b = append(b, v.Cluster().Tag("sheaf session 1\n", b)...) })
-	return base64.RawURLEncoding.EncodeToString(b)
+	return s.signedIn(r)
 }
 
 // openPaths are all that strangers can use of a cluster for members. A final slash covers everything below. Signed requests
@@ -85,7 +62,11 @@ func (s *Server) AdmitMembers(next http.Handler) http.Handler {
 		return nil
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if admits(task.Key{}) || isOpen(r) {
+		public := admits(task.Key{})
+		if !public {
+			w = &privateWriter{ResponseWriter: w}
+		}
+		if public || isOpen(r) {
 			next.ServeHTTP(w, r)
 			return
 		}

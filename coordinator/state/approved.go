@@ -117,3 +117,18 @@ func (c *Join) apply(s *State) Answer {
 	s.Registry.setApproved(c.Request.Key, c.Name, true)
 	return Answer{}
 }
+
+// SignOut ends an account's sign-ins in all browsers. The leader has checked the cookie of one of them.
+type SignOut struct {
+	Account task.Key `msgpack:"a"`
+}
+
+func (c *SignOut) apply(s *State) (_ Answer) {
+	if _, _, isHost := s.Registry.Author(c.Account); !isHost {
+		s.Registry.signOut(c.Account)
+	}
+	return
+}
+
+// signOut creates the account if necessary, since the reader of a shared job need not have one.
+func (s *Registry) signOut(key task.Key) { s.accounts.Edit(s.account(key, "")).SignOuts++ }

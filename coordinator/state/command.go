@@ -146,6 +146,7 @@ var kinds = map[uint16]kind{
 	85:           {make: command[ShareJob], since: 4},
 	86:           {make: command[SetAccess], since: 4},
 	87:           {make: command[Join], since: 4},
+	88:           {make: command[SignOut], since: 5},
 }
 
 var numbers = map[reflect.Type]uint16{} // of the kinds

@@ -76,6 +76,9 @@ func goldenWorld(t *testing.T, seed uint64, version uint16) *chaos {
 	if version >= 4 {
 		c.sinceVersion4()
 	}
+	if version >= 5 {
+		c.must(&state.SignOut{Account: key(222)})
+	}
 	return c
 }
 
@@ -275,6 +278,7 @@ func updateGolden(t *testing.T) {
 		"Reuse", "Seal", "SetBan", "SetBoincLogin", "SetMember", "SetOperator", "SetPolicy", "SetPublishers", "StopChain", "SubmitChain", "SubmitJob",
 		"Vouch",
 		"AddOutput", "ArchiveJobs", "Attend", "EndSample", "FoldHosts", "ImportBoinc", "Join", "Review", "Rule", "SetAccess", "ShareJob",
+		"SignOut",
 	}
 	for seed := uint64(42); seed < 48; seed++ { // not each life has everything in it
 		w := goldenWorld(t, seed, state.Newest)

@@ -98,6 +98,8 @@ type Account struct {
 	Site string `msgpack:"TS,omitempty" since:"3"`
 	// Approved lets it use the cluster even if that is for members only.
 	Approved bool `msgpack:"A,omitempty" since:"4"`
+	// SignOuts counts how often it has signed out of the website. A cookie works only while this stays the same.
+	SignOuts uint64 `msgpack:"SO,omitempty" since:"5"`
 }
 
 // Host is one volunteer machine. Its counts of results move at release only, so that nobody can watch a verdict being

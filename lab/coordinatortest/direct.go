@@ -27,7 +27,10 @@ type reach struct {
 }
 
 // Client reaches any node.
-func (r reach) Client() *http.Client { return &http.Client{Transport: direct{r.c, r.from, true}} }
+func (r reach) Client() *http.Client {
+	passOn := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // as real peers do
+	return &http.Client{Transport: direct{r.c, r.from, true}, CheckRedirect: passOn}
+}
 
 // ClientAt reaches any node: addresses are names here.
 func (r reach) ClientAt(task.NodeID, string) *http.Client { return r.Client() }
