@@ -26,9 +26,11 @@ type SharedCache interface {
 	// Await returns a file, or nil if this machine should download it. Other machines then wait for Put until ctx ends.
 	Await(ctx context.Context, d task.Digest, size int64) io.ReadCloser
 	Put(ctx context.Context, d task.Digest, size int64, content io.Reader)
+	// IsPrivate reports whether only this machine's owner can read the cache, so that it may hold private jobs' files.
+	IsPrivate(ctx context.Context) bool
 }
 
-// privateKey marks the context of an attempt whose files must not pass through mirrors or a shared cache.
+// privateKey marks the context of an attempt whose files must not pass through mirrors, or a cache that others can read.
 type privateKey struct{}
 
 func forAttempt(ctx context.Context, a *protocol.Attempt) (context.Context, context.CancelFunc) {
@@ -48,7 +50,7 @@ func (a *Agent) take(ctx context.Context, s span) (*cached, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	private, _ := ctx.Value(privateKey{}).(bool)
-	shares, triedShared := a.cfg.Shared != nil && s.worthSharing() && !private, false
+	shares, triedShared := a.cfg.Shared != nil && s.worthSharing() && (!private || a.cfg.Shared.IsPrivate(ctx)), false
 	var transfers []*remote.Transfer
 	f, err := a.cache.take(ctx, s.digest, limit, func(have int64, w io.Writer) error {
 		first := len(transfers) == 0 && !triedShared

@@ -9,7 +9,7 @@ import (
 
 // Paths for private jobs and for clusters that admit only members.
 const (
-	PathPrivateBlobs = "/v1/private/" // PUT: like PathBlobs, for a private job
+	PathPrivateBlobs = "/v1/private/" // PUT: like PathBlobs, for a private job. GET, signed: HeldView
 	PathSignIn       = "/v1/signin"   // GET, signed: SignInView
 	PathJoin         = "/join/"       // followed by an invitation's code
 )

@@ -52,7 +52,7 @@ type Source interface {
 type ReviewSource interface {
 	Source
 
-	// Input opens a program or an input at an offset. Its error has protocol.CodeNotFound if the file is gone.
+	// Input opens a program or an input at an offset. If the file is gone, its error or the reader's has protocol.CodeNotFound.
 	Input(ctx context.Context, digest task.Digest, offset int64) (io.ReadCloser, error)
 
 	// Commitment checks that the public log has this commitment for a job. It returns the proof, in the form of

@@ -24,6 +24,7 @@ import (
 const (
 	headerForwarded = "Sheaf-Forwarded" // marks a request that a coordinator has forwarded
 	headerFrom      = "Sheaf-From"      // tells the leader which network a forwarded request came from
+	headerGuard     = "Sheaf-Guard"     // asks the leader only whether the named Guard allows the request
 	headerStale     = "Sheaf-Stale"     // marks a response that may lack the latest changes
 )
 
@@ -74,19 +75,65 @@ func (f *Forwarder) Fresh(serve answer.Handler) answer.Handler {
 // Confirmed is like Fresh, but never accepts old data.
 func (f *Forwarder) Confirmed(serve answer.Handler) answer.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		for range 2 { // the leader may change meanwhile
-			if planted.Is(planted.StaleRead) || f.Node.Serving() && f.Node.Verify(r.Context()) == nil {
+		return f.atLeader(w, r, serve, copyTo(w))
+	}
+}
+
+// atLeader calls serve if this node is the confirmed leader. Otherwise it forwards the request, and receive gets the response.
+func (f *Forwarder) atLeader(w http.ResponseWriter, r *http.Request, serve answer.Handler, receive receiver) error {
+	for range 2 { // the leader may change meanwhile
+		if planted.Is(planted.StaleRead) || f.Node.Serving() && f.Node.Verify(r.Context()) == nil {
+			return serve(w, r)
+		}
+		leader := f.leaderURL()
+		if f.toLeader(r, leader, nil, receive) == nil {
+			return nil
+		}
+		if leader == "" || !f.awaitLeader(r, leader) {
+			break
+		}
+	}
+	return cmp.Or[error](f.NotYet(), consensus.ErrNotLeader)
+}
+
+// Guard decides who may make a GET request. Its functions run on the leader.
+type Guard struct {
+	Name      string // tells the guards of one request apart
+	Allows    func(*http.Request) (bool, error)
+	Otherwise answer.Handler
+}
+
+// Guarded wraps a handler that any node may run, once a confirmed leader has allowed the request. A follower's own state
+// plays no part in that, since it may lack a withdrawal, or an attempt that has just begun.
+func (f *Forwarder) Guarded(g Guard, serve answer.Handler) answer.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		decide := func(http.ResponseWriter, *http.Request) error {
+			switch allowed, err := g.Allows(r); {
+			case err != nil:
+				return err
+			case !allowed:
+				return g.Otherwise(w, r)
+			case r.Header.Get(headerGuard) != g.Name:
 				return serve(w, r)
 			}
-			leader := f.leaderURL()
-			if f.PassOn(w, r) {
+			w.Header().Set("Cache-Control", "no-store")
+			w.WriteHeader(http.StatusNoContent)
+			return nil
+		}
+		question := r.Clone(r.Context())
+		question.Header.Set(headerGuard, g.Name)
+		permitted := false
+		err := f.atLeader(w, question, decide, func(res *http.Response, in io.Reader) error {
+			permitted = res.StatusCode == http.StatusNoContent
+			if permitted {
 				return nil
 			}
-			if leader == "" || !f.awaitLeader(r, leader) {
-				break
-			}
+			return copyTo(w)(res, in)
+		})
+		if permitted {
+			return serve(w, r)
 		}
-		return cmp.Or[error](f.NotYet(), consensus.ErrNotLeader)
+		return err
 	}
 }
 
@@ -112,14 +159,21 @@ func (f *Forwarder) MarkStale(w http.ResponseWriter) bool {
 
 // PassOn forwards a GET request and streams the response back. If it returns false, it has written nothing.
 func (f *Forwarder) PassOn(w http.ResponseWriter, r *http.Request) bool {
-	return f.toLeader(r, f.leaderURL(), nil, func(res *http.Response, in io.Reader) error {
+	return f.toLeader(r, f.leaderURL(), nil, copyTo(w)) == nil
+}
+
+// receiver takes the leader's response, and its body.
+type receiver = func(res *http.Response, in io.Reader) error
+
+func copyTo(w http.ResponseWriter) receiver {
+	return func(res *http.Response, in io.Reader) error {
 		maps.Copy(w.Header(), res.Header)
 		w.WriteHeader(res.StatusCode)
 		if _, err := io.Copy(w, in); err != nil {
 			panic(http.ErrAbortHandler) // the client must notice that the response is truncated
 		}
 		return nil
-	}) == nil
+	}
 }
 
 // Signed forwards a verified signed request and writes the leader's reply. After an error it has written nothing.

@@ -47,7 +47,7 @@ func mayForward(r *http.Request, leader string) bool {
 }
 
 // toLeader sends a request to the leader, and passes the response and its body to fn.
-func (f *Forwarder) toLeader(r *http.Request, leader string, body []byte, fn func(res *http.Response, in io.Reader) error) error {
+func (f *Forwarder) toLeader(r *http.Request, leader string, body []byte, fn receiver) error {
 	if !mayForward(r, leader) {
 		return consensus.ErrNotLeader
 	}
@@ -60,7 +60,7 @@ func (f *Forwarder) toLeader(r *http.Request, leader string, body []byte, fn fun
 		return err
 	}
 	copyHeaders(req.Header, r.Header, "Content-Type", protocol.HeaderKey, protocol.HeaderSignature, protocol.HeaderTime,
-		"Range", "If-Range", "If-None-Match", "Cookie", "Accept", "User-Agent")
+		"Range", "If-Range", "If-None-Match", "Cookie", "Accept", "User-Agent", headerGuard)
 	req.Header.Set(headerForwarded, string(f.Name))
 	if network := f.Network(r); network.IsValid() {
 		req.Header.Set(headerFrom, network.String())

@@ -31,6 +31,7 @@ func (s *Server) routes() answer.Routes {
 		pathJob + "/spec":                          fresh(s.serveSpec),
 		pathLevel + "/tasks/{index}/files/{file}":  fresh(s.serveOutput),
 		protocol.PathStates + "{attempt}/{digest}": fresh(s.serveState),
+		protocol.PathPrivateBlobs + "{digest}":     fresh(answer.JSON(s.heldPrivately)),
 
 		protocol.PathLog + "checkpoint":     fresh(asText(func(*http.Request) ([]byte, error) { return s.Log.Checkpoint() })),
 		protocol.PathLog + "keys/{epoch}":   fresh(asText(s.keyEntry)),

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/forward"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -44,23 +45,15 @@ func isOpen(r *http.Request) bool {
 	return r.Method == http.MethodPut && strings.HasPrefix(r.URL.Path, "/v1/") || slices.ContainsFunc(openPaths, covers)
 }
 
-// AdmitMembers wraps all routes. In a cluster for members, a confirmed leader answers every read, so that a withdrawal
+// AdmitMembers wraps all routes. In a cluster for members, a confirmed leader allows every read, so that a withdrawal
 // takes effect at once. Operators can still ask each node.
 func (s *Server) AdmitMembers(next http.Handler) http.Handler {
 	admits := func(key task.Key) (ok bool) {
 		s.Node.View(func(v *state.State) { ok = v.Registry.Admits(key) })
 		return ok
 	}
-	check := func(w http.ResponseWriter, r *http.Request) error {
-		if admits(s.Visitor(r)) {
-			next.ServeHTTP(w, r)
-		} else if !wantsPage(r) {
-			return requests.ErrMembersOnly
-		} else {
-			http.Redirect(w, r, protocol.PathJoin, http.StatusSeeOther)
-		}
-		return nil
-	}
+	isMember := func(r *http.Request) (bool, error) { return admits(s.Visitor(r)), nil }
+	guarded := s.Forward.Guarded(forward.Guard{Name: "member", Allows: isMember, Otherwise: turnAway}, answer.Always(next.ServeHTTP))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		public := admits(task.Key{})
 		if !public {
@@ -73,12 +66,22 @@ func (s *Server) AdmitMembers(next http.Handler) http.Handler {
 		w.Header().Set("Vary", protocol.HeaderSignature+", Cookie") // these keep proxies from passing the answer on to strangers
 		w.Header().Set("CDN-Cache-Control", "no-store")
 		w.Header().Set("X-Accel-Expires", "0")
-		serve := check
-		if s.role(s.Signer(r)) != protocol.RoleNone {
-			serve = answer.Always(next.ServeHTTP)
-		} else if r.Method == http.MethodGet || r.Method == http.MethodHead {
-			serve = s.Forward.Confirmed(check)
+		serve := answer.Always(next.ServeHTTP)
+		switch {
+		case s.role(s.Signer(r)) != protocol.RoleNone:
+		case r.Method == http.MethodGet || r.Method == http.MethodHead:
+			serve = guarded
+		case !admits(s.Visitor(r)):
+			serve = turnAway
 		}
 		s.call(serve, w, r)
 	})
+}
+
+func turnAway(w http.ResponseWriter, r *http.Request) error {
+	if !wantsPage(r) {
+		return requests.ErrMembersOnly
+	}
+	http.Redirect(w, r, protocol.PathJoin, http.StatusSeeOther)
+	return nil
 }

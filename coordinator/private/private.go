@@ -85,7 +85,7 @@ func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest
 	var splits []*task.JobSpec
 	check := func(d task.Digest) { found = found || d == digest }
 	f.node.View(func(v *state.State) {
-		for n := range v.Work.PrivateJobs() {
+		for _, n := range slices.Backward(slices.Collect(v.Work.PrivateJobs())) { // most reads are of recent jobs
 			if found {
 				return
 			}
@@ -103,7 +103,7 @@ func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest
 			}
 		}
 	})
-	for i := len(splits) - 1; i >= 0 && !found; i-- {
+	for i := 0; i < len(splits) && !found; i++ {
 		files, err := f.filesOf(ctx, ids[i], splits[i])
 		if err != nil && !storage.IsMissingOrDamaged(err) { // the inputs of a finished job may be gone
 			return false, err
@@ -207,8 +207,9 @@ func (o *owned) check(ctx context.Context, digest task.Digest) error {
 	}
 	var receipt storage.Small
 	o.node.View(func(v *state.State) { receipt = AccountReceipt(v, o.account, digest) })
-	known, err := o.Has(ctx, receipt)
-	if err == nil && !known {
+	_, err := o.store.Look(ctx, receipt.Digest, int64(len(receipt.Bytes))) // unlike Has, it asks no peer if the receipt is here
+	known := err == nil
+	if storage.IsMissingOrDamaged(err) {
 		known, err = o.MayRead(ctx, o.account, digest)
 	}
 	if o.checked[digest] = known; err == nil && !known {

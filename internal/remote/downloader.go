@@ -14,7 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Downloader fetches public blobs in parts, spread over a site's cache, the cluster's mirrors and all coordinators. It
+// Downloader fetches blobs in parts, spread over a site's cache, the cluster's mirrors and all coordinators. It
 // remembers which sources fail or are slow, and avoids them for a while. Its methods may be called from any goroutine,
 // and its goroutines end before the call that started them returns.
 type Downloader struct {

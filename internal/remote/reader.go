@@ -46,12 +46,10 @@ func (r *Remote) read(req *http.Request, path string, send func(*http.Request) (
 	return send(signed)
 }
 
-// Privately prepares the download of a private job's file, which only the leader serves.
+// Privately prepares the download of a private job's file, which only coordinators serve.
 func (d *Downloader) Privately(blob task.Digest) *Transfer {
 	d.remote.SignReads()
-	t := d.FromCoordinators(blob)
-	t.failover = true
-	return t
+	return d.FromCoordinators(blob)
 }
 
 // Invited reports whether an address was an invitation's link, and Join has not succeeded yet.

@@ -39,8 +39,9 @@ type Account struct {
 	Watched atomic.Int32
 	running runningJobs
 
-	session *remote.Session
-	idle    chan *remote.Session // see Borrow
+	downloader *remote.Downloader
+	session    *remote.Session
+	idle       chan *remote.Session // see Borrow
 }
 
 // maxIdle bounds the sessions that wait to be borrowed again.
@@ -52,7 +53,7 @@ type sayFunc = func(format string, args ...any)
 // New returns the account that a key belongs to.
 func New(r *remote.Remote, key ed25519.PrivateKey) *Account {
 	r.SetReader(key)
-	return &Account{Remote: r, Key: key, Config: Config{Logger: slog.New(slog.DiscardHandler)}, session: r.NewSession(key), idle: make(chan *remote.Session, maxIdle)}
+	return &Account{Remote: r, Key: key, Config: Config{Logger: slog.New(slog.DiscardHandler)}, downloader: remote.NewDownloader(r), session: r.NewSession(key), idle: make(chan *remote.Session, maxIdle)}
 }
 
 // Name is the account's public name.
@@ -137,7 +138,7 @@ func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.
 type uploadAgain struct{}
 
 // againIfMissing repeats a submission once if the cluster lacks one of its files. That may have been deleted as unused
-// meanwhile, or the cluster may have it only for private jobs, or only for public ones.
+// meanwhile, or turned out to be damaged.
 func againIfMissing[T any](ctx context.Context, submit func(context.Context) (T, error)) (T, error) {
 	result, err := submit(ctx)
 	if protocol.HasCode(err, protocol.CodeMissingBlob) {
@@ -310,17 +311,30 @@ func (a *Account) uploadAll(ctx context.Context, blobs []publisher.Blob, private
 // large is from how many bytes on an upload takes long enough to ask first whether it is needed.
 const large = 1 << 20
 
-// upload stores a blob, unless the account can read it already.
+// upload stores a blob, unless the cluster has it already.
 func (a *Account) upload(ctx context.Context, path string, b publisher.Blob, say sayFunc) error {
 	if b.Size > large {
-		err := a.Remote.Download(ctx, b.Digest, 0, 1, io.Discard)
-		if err == nil && ctx.Value(uploadAgain{}) == nil {
+		if ctx.Value(uploadAgain{}) == nil && a.isStored(ctx, path, b.Digest) {
 			return nil
 		}
-		if !protocol.HasCode(err, protocol.CodeNotFound) && errors.Is(ctx.Err(), context.Canceled) {
+		if err := ctx.Err(); err != nil {
 			return err
 		}
 		say("Uploading %s (%s)", b.What, quantity.BytesText(b.Size))
 	}
 	return a.Remote.Upload(ctx, a.Key, path, b.Digest, b.Size, func() (io.ReadCloser, error) { return b.Open(ctx) })
+}
+
+// isStored reports whether a blob is where an upload to path would put it. Being able to read it proves nothing, since
+// a private job's files are not public ones, nor the other way round.
+func (a *Account) isStored(ctx context.Context, path string, blob task.Digest) bool {
+	if path == protocol.PathPrivateBlobs {
+		v, err := Get[protocol.HeldView](ctx, a, path+blob.String())
+		return err == nil && v.Held
+	}
+	if a.Remote.Download(ctx, blob, 0, 1, io.Discard) != nil { // this also finds damage
+		return false
+	}
+	v, err := Get[protocol.HeldView](ctx, a, protocol.HeldPath(blob))
+	return v.Held || err != nil // a cluster without that route has only public files
 }

@@ -1,6 +1,8 @@
 package account_test
 
 import (
+	"log/slog"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/remote"
@@ -8,7 +10,11 @@ import (
 )
 
 func TestASessionIsLentAgainOnlyAfterItsRelease(t *testing.T) {
-	a := account.New(&remote.Remote{}, nil)
+	r, err := remote.Open(remote.Config{URLs: []string{"http://127.0.0.1:1"}, Random: rand.New(rand.NewPCG(1, 2)), Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := account.New(r, nil)
 	first, release := a.Borrow()
 	if second, _ := a.Borrow(); second == first {
 		t.Error("two borrowers share a session")

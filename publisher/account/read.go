@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -40,6 +41,14 @@ type logFiles struct{ account *Account }
 
 func (l logFiles) Read(ctx context.Context, path string, limit int64) ([]byte, error) {
 	return l.account.Read(ctx, protocol.PathLog+path, limit)
+}
+
+// OpenBlob reads a blob from an offset, in parts that all coordinators share. Errors come from the reader.
+func (a *Account) OpenBlob(ctx context.Context, blob task.Digest, offset int64) io.ReadCloser {
+	r, w := io.Pipe()
+	transfer := a.downloader.FromCoordinators(blob)
+	go func() { w.CloseWithError(transfer.Fetch(ctx, offset, remote.ToTheEnd, w)) }() // ends once r is closed
+	return r
 }
 
 // Stream reads a blob or an output. If the download breaks off, it resumes at any coordinator that answers.

@@ -16,7 +16,7 @@ var _ publisher.ReviewSource = source{}
 
 // Input signs its request if the cluster asks for that, so only a private job's readers get the job's files.
 func (s source) Input(ctx context.Context, digest task.Digest, offset int64) (io.ReadCloser, error) {
-	return s.account.Open(ctx, protocol.PathBlobs+digest.String(), offset, nil)
+	return s.account.OpenBlob(ctx, digest, offset), nil
 }
 
 // Commitment makes sure that the results of a job that is or was private are those that the public log fixed when they

@@ -74,7 +74,7 @@ func (s *store) fetch(ctx context.Context, d task.Digest, limit int64) (*os.File
 	}
 	if err != nil && s.account != nil {
 		err = keep(ctx, d, limit, func(ctx context.Context) (io.ReadCloser, error) {
-			return s.account.Open(ctx, protocol.PathBlobs+d.String(), 0, nil)
+			return s.account.OpenBlob(ctx, d, 0), nil
 		})
 	}
 	if protocol.HasCode(err, protocol.CodeNotFound) {

@@ -41,6 +41,9 @@ func Parse(r *http.Request) (Request, error) {
 	return Request{blob, int64(offset), int64(length), acceptsZstd(r.Header.Get("Accept-Encoding"))}, nil
 }
 
+// Range returns the bytes from ≤ i < to that the request asks for.
+func (q Request) Range() (from, to int64) { return q.offset, q.offset + q.length }
+
 func acceptsZstd(header string) bool {
 	for item := range strings.SplitSeq(strings.ToLower(header), ",") {
 		name, weight, weighted := strings.Cut(strings.ReplaceAll(item, " ", ""), ";q=")
@@ -99,15 +102,21 @@ func (s *Sender) Send(w http.ResponseWriter, q Request, b storage.Blob) error {
 type Unverified interface{ Unverified() }
 
 // SetHeaders marks a response as bytes of b, which a browser must not display. Caches may keep them unless b is
-// Unverified.
+// Unverified, or the response already says otherwise.
 func SetHeaders(h http.Header, b storage.Blob) {
-	h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	if _, unverified := b.(Unverified); unverified {
-		h.Set("Cache-Control", "no-store")
-		h.Set("X-Accel-Expires", "0") // deploy/nginx-mirror.conf ignores Cache-Control
+		ForbidCaching(h)
+	} else if h.Get("Cache-Control") == "" {
+		h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	}
 	h.Set("Content-Type", "application/octet-stream")
 	h.Set("Content-Disposition", "attachment")
+}
+
+// ForbidCaching marks a response that no cache may keep.
+func ForbidCaching(h http.Header) {
+	h.Set("Cache-Control", "no-store")
+	h.Set("X-Accel-Expires", "0") // deploy/nginx-mirror.conf ignores Cache-Control
 }
 
 // frame is a compressed part.

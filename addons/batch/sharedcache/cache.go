@@ -62,6 +62,18 @@ func (c *Cache) Close() {
 	_ = c.do(ctx, 0, func() error { c.claims.Wait(); return nil })
 }
 
+// IsPrivate reports whether the directory is closed to other users, as it is if Sheaf creates it.
+func (c *Cache) IsPrivate(ctx context.Context) bool {
+	return c.do(ctx, 0, func() error {
+		_ = os.MkdirAll(c.dir, 0o700) // Stat fails too
+		info, err := os.Stat(c.dir)
+		if err == nil && info.Mode().Perm()&0o077 != 0 {
+			return os.ErrPermission
+		}
+		return err
+	}) == nil
+}
+
 func (c *Cache) path(d task.Digest) string { return filepath.Join(c.dir, d.String()+suffix) }
 
 // open returns an entry's content, or nil if it cannot be read.

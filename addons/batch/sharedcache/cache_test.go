@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -140,4 +141,21 @@ func FuzzOnlyOwnCodeIsLoaded(f *testing.F) {
 		stored[damageAt%uint(len(stored))]++
 		rejects(own, "key")
 	})
+}
+
+func TestOnlyAClosedDirectoryIsPrivate(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("permission bits say nothing on Windows")
+	}
+	dir := filepath.Join(t.TempDir(), "new")
+	c := New(dir, 1<<20, slog.New(slog.DiscardHandler))
+	if !c.IsPrivate(t.Context()) {
+		t.Error("a directory that the cache creates is not private")
+	}
+	if err := os.Chmod(dir, 0o750); err != nil {
+		t.Fatal(err)
+	}
+	if c.IsPrivate(t.Context()) {
+		t.Error("a directory that a group can read is private")
+	}
 }
