@@ -304,6 +304,8 @@ type held struct {
 	retries   int
 	since     time.Time // it was accepted, can be reported, or is held
 
+	lackedDisk uint64 // the disk limit under which it did not fit; 0: none
+
 	stop     context.CancelFunc // of a fetch, a task or an upload; nil: none goes on
 	stopping bool
 	then     plan.Kind // what to do with it once it has stopped

@@ -65,7 +65,7 @@ func (r *run) fetch(ctx context.Context, h *held) error {
 	}
 	err = r.checkDiskRoom(&h.attempt.Task)
 	if err != nil {
-		return r.fail(h, protocol.FailureAbandoned, err.Error())
+		return r.lacksDisk(h, err)
 	}
 	ctx, h.stop = forAttempt(ctx, &h.attempt)
 	h.stage = plan.StageFetching
@@ -153,7 +153,7 @@ func (r *run) fetched(ctx context.Context, h *held, b *bundle, err error) error 
 	case errors.Is(err, imagedir.ErrImage):
 		return r.fail(h, protocol.FailureProgram, err.Error())
 	case errors.Is(err, errImageRoom):
-		return r.fail(h, protocol.FailureAbandoned, err.Error())
+		return r.lacksDisk(h, err)
 	case !retry(h, err):
 		return r.fail(h, protocol.FailureInput, err.Error())
 	}

@@ -149,10 +149,10 @@ func (r *run) aside() bool {
 
 func (r *run) planned(now time.Time) plan.Queue {
 	q := plan.Queue{Contact: r.contact, Paces: r.learned.paces, Habits: r.learned.habits, Declined: r.learned.declined}
-	noRoom := r.waitingForDisk()
+	noRoom, disk := r.waitingForDisk(), new(r.Rules()).Room()
 	for _, h := range r.queue {
 		a := h.planned(now)
-		a.NoRoom = noRoom[h]
+		a.NoRoom, a.TooLarge = noRoom[h], disk <= h.lackedDisk
 		a.Saved = a.Stage <= plan.StageHeld && r.saved.has(a.ID)
 		r.batch.noteCompiled(h)
 		_, a.Overhead = r.overhead(h)

@@ -2,6 +2,8 @@ package plan
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
@@ -113,6 +115,8 @@ func (p *planner) overall() Reason {
 		return p.whyIdle()
 	case p.count(StageAccepted, StageFetching, StageReady) > 0:
 		return because(CodePreparing, "Preparing the next task.")
+	case len(p.parked) > 0:
+		return p.why[slices.Min(slices.Collect(maps.Keys(p.parked)))]
 	case p.rules.Finishing:
 		return because(CodeFinishing, "Finishing: delivering results and accepting no new tasks.")
 	case c.Busy || c.NotAfter.IsZero():
@@ -209,7 +213,10 @@ func (p *planner) weigh() {
 	b.typical = b.share
 	total, n := time.Duration(0), time.Duration(0)
 	for i := range p.queue.Attempts {
-		if p.leaves(i) {
+		if p.parked[i] {
+			b.open++
+		}
+		if p.leaves(i) || p.parked[i] {
 			continue
 		}
 		a := &p.queue.Attempts[i]

@@ -9,6 +9,7 @@
 //     before others that have time. While some need several cores, all take turns instead (see pack).
 //   - A task that this machine would not finish in time is given back early, so that another can compute
 //     it. One that runs goes on as long as it would still be done before anybody else.
+//   - A task that has begun survives limits that are lowered below its needs, until its deadline.
 //   - Requests for work start small and at most double what is held. They follow from how long tasks took
 //     here, and leave time for deadlines.
 //   - Where the owner wants a network spared, only a report goes over it whose deadline would pass.
@@ -54,6 +55,7 @@ func Decide(now time.Time, rules Rules, machine Machine, queue Queue) Decision {
 	p.drop()
 	p.returnSurplus()
 	p.freeMemory()
+	p.park()
 	p.foresee()
 	p.pack()
 	p.stop()
@@ -92,6 +94,7 @@ type planner struct {
 
 	order    []int           // attempts by deadline; those that are urgent before the others
 	hurry    map[int]bool    // urgent ones
+	parked   map[int]bool    // waiting for the owner to raise a limit
 	brief    map[int]bool    // done within moments, so they keep their place among urgent ones
 	loads    []time.Duration // what each core has to do, as far as it is known
 	tight    tight
@@ -106,7 +109,7 @@ type planner struct {
 
 func (p *planner) inOrder() {
 	p.gone, p.starting = map[int]Kind{}, map[int]bool{}
-	p.hurry, p.brief = map[int]bool{}, map[int]bool{}
+	p.hurry, p.brief, p.parked = map[int]bool{}, map[int]bool{}, map[int]bool{}
 	p.order = make([]int, len(p.queue.Attempts))
 	for i := range p.order {
 		p.order[i] = i
@@ -137,7 +140,7 @@ func (p *planner) wake(t time.Time) {
 // undecided yields the attempts that are still to be decided on, the earliest deadline first.
 func (p *planner) undecided(yield func(int, *Attempt) bool) {
 	for _, i := range p.order {
-		if _, gone := p.gone[i]; !gone && !yield(i, &p.queue.Attempts[i]) {
+		if _, gone := p.gone[i]; !gone && !p.parked[i] && !yield(i, &p.queue.Attempts[i]) {
 			return
 		}
 	}
@@ -152,13 +155,13 @@ func (p *planner) each(stage Stage, visit func(i int, a *Attempt)) {
 	}
 }
 
-// count is how many attempts are at one of the stages, those that are being stopped included.
+// count is how many attempts are at one of the stages, including those that are being stopped, but no parked ones.
 func (p *planner) count(stages ...Stage) int {
 	n := 0
 	for i := range p.queue.Attempts {
 		a := &p.queue.Attempts[i]
 		_, gone := p.gone[i]
-		if slices.Contains(stages, a.Stage) && (!gone || a.busy()) {
+		if slices.Contains(stages, a.Stage) && (!gone || a.busy()) && !p.parked[i] {
 			n++
 		}
 	}
@@ -261,15 +264,18 @@ const (
 	holdUnsaved = 12 * time.Hour
 )
 
+func (a *Attempt) holdLimit() time.Duration {
+	if a.Saved {
+		return holdSaved
+	}
+	return holdUnsaved
+}
+
 func (p *planner) release() {
 	free := p.vacant()
 	p.each(StageHeld, func(i int, a *Attempt) {
-		most := holdUnsaved
-		if a.Saved {
-			most = holdSaved
-		}
 		why := p.whyHeld(a)
-		switch end := a.Since.Add(most); {
+		switch end := a.Since.Add(a.holdLimit()); {
 		case a.Stopping:
 			p.why[i] = because(CodeStopping, "Stopping.")
 		case free > 0 && !p.cutOff(a):

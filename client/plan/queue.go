@@ -58,6 +58,7 @@ type Attempt struct {
 	Since     time.Time // it was accepted, is held, or can be reported; zero: since long ago
 	Streams   bool      // it reads inputs over the network while it runs
 	NoRoom    bool      // its inputs do not fit on the disk until other tasks have ended
+	TooLarge  bool      // its files do not fit within the disk limit, even alone
 	Saved     bool      // a state is on the disk, from which it goes on if it is stopped
 	Progress  Progress
 }
@@ -174,6 +175,7 @@ const (
 	CodeNotAllowed Code = "not_allowed" // its project is not allowed
 	CodeMemory     Code = "memory"      // it needs more than is offered
 	CodeCores      Code = "cores"       // it needs more cores than are offered
+	CodeDisk       Code = "disk"        // it needs more disk space than is offered
 	CodeCancelled  Code = "cancelled"   // its result is not needed
 	CodeExpired    Code = "expired"     // its deadline passed before it began
 	CodeTooMany    Code = "too_many"    // more run than are allowed now

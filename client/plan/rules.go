@@ -298,7 +298,7 @@ func (r *Rules) cores(m *Machine, now time.Time) (most int, why Reason, until ti
 	return n, why, until
 }
 
-// refuses says why a task must never run here, or nothing. Its publisher reads it, too.
+// refuses says why a task must be given back, or nothing. Its publisher reads it, too.
 func (r *Rules) refuses(a *Attempt, m *Machine) Reason {
 	switch {
 	case r.Left:
@@ -315,6 +315,17 @@ func (r *Rules) refuses(a *Attempt, m *Machine) Reason {
 		return because(CodeNotAllowed, "The task's program is native, and native programs from %s are not allowed on this machine.", a.Project)
 	case a.Platform.Native() && a.Platform != m.Platform:
 		return because(CodeNotAllowed, "The task's program is built for %s on %s, which this machine cannot run.", a.Platform.OS, a.Platform.Arch)
+	case a.begun() && !r.Finishing: // see park
+		return Reason{}
+	}
+	return r.tooSmall(a, m)
+}
+
+// tooSmall says which of the owner's limits a task exceeds, or nothing.
+func (r *Rules) tooSmall(a *Attempt, m *Machine) Reason {
+	switch {
+	case a.TooLarge:
+		return because(CodeDisk, "The task needs more disk space than this machine offers.")
 	case a.Cores > max(min(r.Cores, m.Cores), 1) && r.Cores > 0:
 		return because(CodeCores, "The task needs %d cores, but this machine offers %d.", a.Cores, min(r.Cores, m.Cores))
 	case a.Memory > m.Offers(r) && r.Memory > 0:

@@ -75,7 +75,7 @@ func (p *planner) demand() Demand {
 		if a.Stage == StageRunning {
 			c.add(a)
 		}
-		if !p.awaitsCore(a) || a.width() > p.widest() || p.leaves(i) || p.gone[i] == Stop && a.Stage == StageHeld {
+		if !p.awaitsCore(a) || a.width() > p.widest() || p.leaves(i) || p.parked[i] || p.gone[i] == Stop && a.Stage == StageHeld {
 			continue
 		}
 		if p.rules.Lent && a.Stage == StageReady && !p.starting[i] {

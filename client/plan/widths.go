@@ -21,6 +21,9 @@ func (p *planner) pack() {
 	left := p.cores
 	for i := range p.queue.Attempts {
 		a := &p.queue.Attempts[i]
+		if p.parked[i] {
+			continue
+		}
 		_, gone := p.gone[i]
 		p.packed = p.packed || a.width() > 1 && !a.computed() && !gone
 		switch running := a.Stage == StageRunning; {

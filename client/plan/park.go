@@ -1,0 +1,32 @@
+package plan
+
+// park sets aside the tasks that have begun, but exceed a limit that the owner has lowered since. As in a pause, they keep
+// their progress. Other tasks use their cores meanwhile.
+func (p *planner) park() {
+	for i, a := range p.undecided {
+		why := p.rules.tooSmall(a, p.machine)
+		if why.Code == "" || a.Stopping || a.computed() {
+			continue
+		}
+		if !p.now.Before(a.Deadline) {
+			p.act(GiveBack, i, why)
+			continue
+		}
+		why.Text += " It will continue if you raise the limit before its deadline."
+		p.parked[i], p.why[i] = true, why
+		p.wake(a.Deadline)
+
+		end := a.Since.Add(a.holdLimit())
+		if why.Code == CodeMemory { // the owner wants the memory back soon
+			end = a.Since.Add(holdSaved)
+		}
+		switch {
+		case a.Stage == StageRunning:
+			p.act(Hold, i, why)
+		case a.Stage == StageFetching, a.Stage == StageHeld && !p.now.Before(end):
+			p.act(Stop, i, why)
+		case a.Stage == StageHeld:
+			p.wake(end)
+		}
+	}
+}
