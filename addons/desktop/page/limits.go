@@ -1,6 +1,7 @@
 package page
 
 import (
+	"maps"
 	"net/http"
 	"runtime"
 	"slices"
@@ -19,6 +20,7 @@ type field struct {
 	Examples          []string // of a text
 	Empty             string   // what no text means
 	Value             string
+	Was               string // the setting when the form was shown
 
 	unit string // follows a number that is none of the choices
 }
@@ -130,6 +132,7 @@ func valuesOf(settings []settings.Setting) map[string]string {
 // settings shows the form, with what was typed into it in place of what holds.
 func (s *Page) settings(w http.ResponseWriter, wrong string, typed []control.Setting, saved bool) {
 	values := valuesOf(s.Machine.Status().Rules.Settings)
+	before := maps.Clone(values)
 	for _, one := range typed {
 		values[one.Name] = one.Value
 	}
@@ -137,6 +140,7 @@ func (s *Page) settings(w http.ResponseWriter, wrong string, typed []control.Set
 	for i := range d.Groups {
 		g := &d.Groups[i]
 		for k, f := range g.Fields {
+			f.Was = before[f.Name]
 			g.Fields[k] = f.with(values[f.Name])
 			g.Open = g.Open || slices.Contains(g.Unfolds, f.Name) && !slices.Contains([]string{"", "any", "no"}, values[f.Name]) ||
 				slices.ContainsFunc(typed, func(t control.Setting) bool { return t.Name == f.Name })
@@ -145,21 +149,29 @@ func (s *Page) settings(w http.ResponseWriter, wrong string, typed []control.Set
 	s.show(w, "limits", wrong, d)
 }
 
-// limits takes the whole form: what was not touched stays as it is.
+// limits saves the fields that differ from what the form showed. The others may have been changed elsewhere since.
 func (s *Page) limits(w http.ResponseWriter, r *http.Request) {
 	if err := r.ParseForm(); err != nil {
 		http.Error(w, "invalid form data", http.StatusBadRequest)
 		return
 	}
-	c, now := control.Change{}, valuesOf(s.Machine.Status().Rules.Settings)
+	edited := func(name string) (value string, ok bool) {
+		sent := r.PostForm[name] // a switch that is off sends nothing, so a hidden "no" comes before each
+		if len(sent) == 0 {
+			return "", false
+		}
+		value = sent[len(sent)-1]
+		return value, !slices.Contains(r.PostForm["was_"+name], value)
+	}
+	var c control.Change
+	now := valuesOf(s.Machine.Status().Rules.Settings)
 	for _, name := range settings.Names() {
-		// A switch that is off sends nothing, so a hidden "no" comes before each.
-		if sent := r.PostForm[name]; len(sent) > 0 && sent[len(sent)-1] != now[name] {
-			c.Set = append(c.Set, control.Setting{Name: name, Value: sent[len(sent)-1]})
+		if value, ok := edited(name); ok && value != now[name] {
+			c.Set = append(c.Set, control.Setting{Name: name, Value: value})
 		}
 	}
-	if sent := r.PostForm["notices"]; len(sent) > 0 {
-		c.Notices = new(slices.Contains(sent, "yes"))
+	if value, ok := edited("notices"); ok {
+		c.Notices = new(value == "yes")
 	}
 	s.change(w, r, c, "/limits?saved", func(w http.ResponseWriter, _ *http.Request, wrong string) { s.settings(w, wrong, c.Set, false) })
 }
