@@ -62,6 +62,7 @@ coordinator() {
 volunteer() {
 	name=$1 kernels=$2
 	shift 2
+	"$sheaf" client set on_battery=yes metered=yes cores_in_use=any celsius=any --data "$folder/$name" >/dev/null
 	start "$name" env SHEAF_KERNELS="$kernels" "$sheaf" client --join "$SHEAF_SERVER" --data "$folder/$name" \
 		--account "$folder/$name.key" --allow all --cores 1 "$@"
 }

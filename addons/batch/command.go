@@ -163,6 +163,9 @@ func (c *Command) batchRules(atPartners []plan.PartnerChoice) (r plan.Rules, err
 		r.Cores, r.Memory, r.Share, r.Disk, r.When = 0, 0, 0, 0, plan.Conditions{}
 		r.Paused, r.Finishing, r.Left = false, false, false
 	}
+	if len(c.Allow) > 0 {
+		r.Native = nil // --allow replaces all of the file's permissions
+	}
 	c.ApplyFlags(&r)
 	for _, setting := range c.Set {
 		name, value, found := strings.Cut(setting, "=")

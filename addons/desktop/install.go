@@ -36,7 +36,11 @@ func (c *installCommand) Run(a *app) error {
 	if err := c.checkJoin(a); err != nil {
 		return err
 	}
+	c.skipRepeatedFlags(a)
 	if err := u.Install(a.Context, c.ownRules); err != nil {
+		return err
+	}
+	if err := c.given.Save(c.Data); err != nil {
 		return err
 	}
 	a.Print(struct {

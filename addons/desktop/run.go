@@ -48,6 +48,9 @@ type RunCommand struct {
 	Lie     int    `hidden:"" help:"Return wrong results for this percentage of tasks; for demonstrations on one machine."`
 	LieSeed uint64 `hidden:"" default:"1" help:"Seed that selects the tasks and the wrong results; clients with the same seed agree."`
 	LieFrom uint64 `hidden:"" help:"Start lying after this many tasks."`
+
+	given        manage.Flags // see skipRepeatedFlags
+	formerNative []string     // the previous value of --allow-native, which a new --allow withdraws
 }
 
 // Run volunteers this machine until it is interrupted.
@@ -101,6 +104,7 @@ func (c *RunCommand) resolveFlags(a *app) error {
 	if err := c.CheckFlags(); err != nil {
 		return badUsage(err)
 	}
+	c.skipRepeatedFlags(a)
 	return nil
 }
 
@@ -136,6 +140,9 @@ func (c *RunCommand) finishSetup(a *app, owner *steer.Client, cluster task.Clust
 	}
 	if err := errors.Join(rules.Save(owner.Rules, owner.Config.Rules, &owner.Here), manage.Remember(c.Data, c.Account, c.Name)); err != nil {
 		return nil, fmt.Errorf("saving the rules: %w", err)
+	}
+	if err := c.given.Save(c.Data); err != nil {
+		a.Warn("cannot save the flags, so the next start will apply them again: %v", err)
 	}
 	switch {
 	case owner.InSetup():

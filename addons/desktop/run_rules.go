@@ -58,11 +58,11 @@ func (c *RunCommand) CheckFlags() error {
 // unconditional holds the initial rules of a client that computes regardless of what else the machine is doing.
 var unconditional = plan.Rules{Memory: plan.UsualMemory, When: plan.Conditions{Grace: plan.UsualGrace, Load: plan.AllLoad}}
 
-// ApplyFlags overrides the projects, cores and memory in r with the flags that were given. --allow replaces the allowed
-// projects, whereas --allow-native only adds to them.
+// ApplyFlags overrides r with the flags that were given. --allow replaces the allowed projects, whereas --allow-native only
+// adds to them. A project that stays allowed keeps its native programs, unless only an earlier flag had allowed those.
 func (c *RunCommand) ApplyFlags(r *plan.Rules) {
 	if len(c.Allow) > 0 || c.RefereeFor != "" {
-		r.AllowAll, r.Allow, r.Native = false, nil, nil
+		r.AllowAll, r.Allow = false, nil
 	}
 	if c.RefereeFor != "" {
 		r.Allow = []string{c.RefereeFor}
@@ -74,6 +74,9 @@ func (c *RunCommand) ApplyFlags(r *plan.Rules) {
 			r.Allow = append(r.Allow, p)
 		}
 	}
+	r.Native = slices.DeleteFunc(slices.Clone(r.Native), func(p string) bool {
+		return !r.Allows(p) || len(c.Allow) > 0 && slices.Contains(c.formerNative, p)
+	})
 	for _, p := range c.AllowNative {
 		if !r.Allows(p) {
 			r.Allow = append(r.Allow, p)
@@ -84,31 +87,28 @@ func (c *RunCommand) ApplyFlags(r *plan.Rules) {
 	}
 	r.DropWeights()
 	r.Partners.On = r.Partners.On || c.Partners
+	r.When.Card.Allowed = r.When.Card.Allowed || c.GPU
 	r.Cores = cmp.Or(c.Cores, r.Cores)
 	if c.Memory != nil {
 		r.Memory = uint64(*c.Memory)
 	}
 }
 
-// ownRules returns the saved rules, overridden by the flags. At the first start, a volunteer who gives no --cores gets
+// ownRules returns the saved rules, overridden by the flags. At the first start, a volunteer's flags are applied to
 // the standard preset. The caller saves the result once it has the data directory to itself.
 func (c *RunCommand) ownRules(m *plan.Machine) (plan.Rules, error) {
 	r, err := rules.Load(manage.RulesFile(c.Data), m)
 	switch {
 	case rules.Missing(err):
-		r = unconditional
-		r.Cores, r.Memory = max(1, m.Cores/2), m.UsualOffer()
-		if c.Cores == 0 && c.RefereeFor == "" {
-			r = settings.Usual(m)
+		r = settings.Usual(m)
+		if c.RefereeFor != "" {
+			r.When = unconditional.When
 		}
 	case err != nil:
 		return r, terminal.Usagef("%w\nCorrect the file, or delete it and use --allow and --cores", err)
 	}
 	c.ApplyFlags(&r)
 	r.Finishing = false // starting the client cancels an earlier "sheaf client finish"
-	if c.GPU {
-		r.When.Card.Allowed = true
-	}
 	return r, nil
 }
 
@@ -127,6 +127,7 @@ func (c *RunCommand) startRules(ctx context.Context, a *app, m *plan.Machine) (p
 		return r, err
 	case target.Ignored != "":
 		a.Warn("ignoring --join and any projects in the flags, because %s", target.Ignored)
+		c.given.Join = nil // the next start tries them again
 	case target.Other != nil:
 		other := plan.Rules{Projects: target.Other.Projects}
 		c.ApplyFlags(&other)

@@ -97,7 +97,11 @@ func (c *startCommand) inBackground(a *app, asBefore bool) error {
 	if err := c.checkJoin(a); err != nil {
 		return err
 	}
-	return service.StartInBackground(a.Context, c.Data, args, c.ownRules)
+	c.skipRepeatedFlags(a)
+	if err := service.StartInBackground(a.Context, c.Data, args, c.ownRules); err != nil {
+		return err
+	}
+	return c.given.Save(c.Data)
 }
 
 // ruleFlags are saved in the owner's rules instead of being passed to the client.

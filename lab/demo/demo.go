@@ -198,6 +198,10 @@ func (d *demo) startEverything(ctx context.Context) error {
 		if name == demoLiar {
 			flags = append(flags, "--lie", "50")
 		}
+		_, err := d.Command(ctx, "client", "set", "on_battery=yes", "metered=yes", "cores_in_use=any", "celsius=any", "--data", filepath.Join(d.Dir, name))
+		if err != nil {
+			return err
+		}
 		if _, err := d.AddClient(name, flags...); err != nil {
 			return err
 		}

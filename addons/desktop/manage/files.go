@@ -37,7 +37,7 @@ const (
 var clientFiles = []string{
 	steer.Folder, partners.Folder, steer.NoNotices, steer.MembershipFile, "cache", "code", "checkpoints", "states", "outputs", rules.FileName, rules.Aside(rules.FileName),
 	diary.FileName, diary.FileName + ".damaged", diary.FileName + ".next", power.KeyFile, power.CacheFile, secretFile, "update.json", "updated.json",
-	accountPathFile, nameFile, "control.sock", "control.pipe", "lock", journalFile, hostKeyFile,
+	accountPathFile, nameFile, flagsFile, "control.sock", "control.pipe", "lock", journalFile, hostKeyFile,
 }
 
 // DefaultDir returns the data directory of the current user's client.

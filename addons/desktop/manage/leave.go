@@ -140,7 +140,7 @@ func (d Departure) denyAll() error {
 	if r, err = none.Apply(r, here); err != nil {
 		return err
 	}
-	return rules.Save(RulesFile(d.Dir), r, here)
+	return errors.Join(rules.Save(RulesFile(d.Dir), r, here), Flags{}.Save(d.Dir)) // so that the old flags rejoin
 }
 
 // eraseNames makes a cluster forget the names of the machine and the account, by enrolling again without names.

@@ -1,0 +1,44 @@
+package manage
+
+import (
+	"encoding/json"
+	"path/filepath"
+
+	"github.com/sheafgrid/sheaf/internal/fsutil"
+)
+
+const (
+	flagsFile   = "flags.json"
+	flagsFormat = 1
+)
+
+// Flags holds the latest value that the owner gave for each of the flags that change the saved rules.
+type Flags struct {
+	Format      int      `json:"format"`
+	Join        []string `json:"join"` // the cluster for which the projects were named
+	Allow       []string `json:"allow"`
+	AllowNative []string `json:"allow_native"`
+	Cores       int      `json:"cores"`
+	Memory      uint64   `json:"memory"`
+	GPU         bool     `json:"gpu"`
+	Partners    bool     `json:"partners"`
+}
+
+// LastFlags returns the flags that were saved in a data directory, or none if they cannot be read.
+func LastFlags(dir string) (f Flags) {
+	text, _ := readLine(dir, flagsFile) // missing at the first start
+	if json.Unmarshal([]byte(text), &f) != nil || f.Format != flagsFormat {
+		return Flags{}
+	}
+	return f
+}
+
+// Save records the flags. Call it only after saving the rules that they changed.
+func (f Flags) Save(dir string) error {
+	f.Format = flagsFormat
+	b, err := json.Marshal(f)
+	if err != nil {
+		return err
+	}
+	return fsutil.WriteFileAtomic(filepath.Join(dir, flagsFile), b, 0o600)
+}
