@@ -99,10 +99,19 @@ func (f *Fleet) Group(hosts []task.HostID) *Group {
 	return g
 }
 
-// MayRun reports whether a machine is in the group, and is not known to rule out a project's tasks.
-func (g *Group) MayRun(host task.HostID, project string, needs *protocol.Needs) bool {
-	o, ok := g.offers[host]
-	return ok && (o == nil || len(g.fleet.sift(&protocol.ReachView{}, []*offer{o}, project, needs)) > 0)
+// Count returns how many of the hosts are in the group and not known to rule out a project's tasks, and why others do.
+func (g *Group) Count(hosts []task.HostID, project string, needs *protocol.Needs) (able int, unable protocol.Unable) {
+	var known []*offer
+	for _, host := range hosts {
+		if o, ok := g.offers[host]; o != nil {
+			known = append(known, o)
+		} else if ok {
+			able++
+		}
+	}
+	var v protocol.ReachView
+	g.fleet.sift(&v, known, project, needs)
+	return able + v.Able, v.Unable
 }
 
 func (o *offer) allows(grant uint64, native bool) bool {

@@ -25,24 +25,20 @@ func (c *Census) markBlocked(v *state.State, n task.JobNumber, out *protocol.Job
 	case lacking != "":
 		out.Blocked = "no-machines"
 	case c.tooNarrow(spec.SetupOf(st.Level).Cores()) && v.StageOpen(id) == 0 && spec.BOINC == nil:
-		out.Blocked, out.Helps = "no-machines", "Resubmitting with a lower limits.cores, or volunteers who offer more cores."
+		out.Blocked, out.Helps = "no-machines", moreCores
 		out.WaitsFor = fmt.Sprintf("Each task needs %d cores, and no recently seen machine offers that many.", spec.Setup.Cores())
-	case c.deserted(v, n):
-		out.Blocked = "no-machines"
-		if v.StageOpen(id) > 0 {
-			out.WaitsFor = "No machine that can run the job is online."
-		}
+	default:
+		c.markDeserted(v, n, out)
 	}
 }
+
+const moreCores = "Resubmitting with a lower limits.cores, or volunteers who offer more cores."
 
 // tooNarrow reports whether the recently seen machines all offer fewer cores than a task needs.
 func (c *Census) tooNarrow(cores int) bool { return cores > 1 && c.widest > 0 && c.widest < cores }
 
-// deserted reports whether no machine that could continue a job is online.
-func (c *Census) deserted(v *state.State, n task.JobNumber) bool {
-	if c.offered == nil {
-		return !c.online
-	}
+// markDeserted marks a view as blocked if no machine that could continue the job is online, and says what the others lack.
+func (c *Census) markDeserted(v *state.State, n task.JobNumber, out *protocol.JobView) {
 	id, takers := v.CurrentStage(n), c.calling
 	st := v.Stage(id)
 	if st.Begun() == st.Count { // the remaining tasks may need other accounts than those that are online
@@ -52,7 +48,28 @@ func (c *Census) deserted(v *state.State, n task.JobNumber) bool {
 	}
 	j, spec := v.Job(n)
 	project, needs := v.Project(j.Project).Name, protocol.NeedsOf(spec, st.Level)
-	return !slices.ContainsFunc(takers, func(host task.HostID) bool { return c.offered.MayRun(host, project, &needs) })
+	able, unable := 0, protocol.Unable{}
+	if c.offered != nil {
+		able, unable = c.offered.Count(takers, project, &needs)
+	}
+	if able > 0 || c.offered == nil && c.online {
+		return
+	}
+	out.Blocked = "no-machines"
+	const others = "The machines that could take the remaining tasks "
+	switch {
+	case unable.Cores > 0:
+		out.WaitsFor, out.Helps = fmt.Sprintf(others+"offer fewer than the %d cores that each needs.", needs.Cores), moreCores
+	case st.Begun() < st.Count && v.StageOpen(id) == 0: // waitsFor has listed what the job needs
+	case unable.Memory > 0:
+		out.WaitsFor = fmt.Sprintf(others+"offer less than the %s of memory that each needs.", mebibytes(needs.Memory))
+	case unable.Disk > 0:
+		out.WaitsFor = fmt.Sprintf(others+"offer less than the %s of disk space that each needs.", mebibytes(needs.Disk))
+	case unable.Consent > 0:
+		out.WaitsFor = fmt.Sprintf(others+"do not allow this program of project %s.", project)
+	case v.StageOpen(id) > 0:
+		out.WaitsFor = "No machine that can run the job is online."
+	}
 }
 
 // rollCall notes which machines are still calling. Only the leader knows that, and it checks only a small fleet.

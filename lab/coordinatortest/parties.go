@@ -202,6 +202,7 @@ type Host struct {
 	Leaves    bool                          // it stops computing, and others may have what it holds
 	Trail     func(t *task.Task) task.Trail // of the states that it keeps; nil: none
 	Kept      []task.AttemptID              // that it has states of
+	Widest    uint16                        // see protocol.Exchange
 	Acked     []Acked                       // reports that a coordinator acknowledged as accepted
 	held      []protocol.Attempt
 	spent     uint64
@@ -252,7 +253,7 @@ func (h *Host) Prepare(want int) (*protocol.Envelope, []protocol.Attempt) {
 	x := protocol.Exchange{Aside: h.Aside, Want: uint16(want), AllowAll: true, Native: h.Native, Prefer: h.Prefer, Facts: h.Facts, Kept: h.Kept, Compiling: h.Compiling}
 	x.Brief = true
 	if len(h.Native) > 0 {
-		x.Meter, x.ImageRoom = task.ImageSupport, h.ImageRoom
+		x.Meter, x.ImageRoom, x.Widest = task.ImageSupport, h.ImageRoom, h.Widest
 	}
 	var reported []protocol.Attempt
 	for _, a := range h.held {
