@@ -9,8 +9,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// A local run moves outdated jobs from steps/ to earlier/, and deletes them only once the chain has succeeded. A mistake
-// in a step therefore costs no results, and steps/ never mixes two versions of a chain.
+// A local run moves outdated jobs from steps/ to earlier/, where they stay until their owner deletes them. Changing a step
+// therefore costs no results, and steps/ never mixes two versions of a chain.
 
 // EarlierDir returns the directory with the jobs that were set aside.
 func (f *ChainFolder) EarlierDir() string { return filepath.Join(f.Dir, earlierName) }

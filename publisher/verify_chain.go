@@ -124,8 +124,7 @@ func (v *chainVerifier) run(ctx context.Context) error {
 			return err
 		}
 	}
-	failedLocally := m.Cluster.IsZero() && (m.State != stateDone || v.report.Errors+v.report.Failed+v.report.Unreduced > 0)
-	v.expected = map[string]bool{chainManifestName: true, chainSpecName: true, stepsName: true, resultName: len(result) > 0, earlierName: failedLocally}
+	v.expected = map[string]bool{chainManifestName: true, chainSpecName: true, stepsName: true, resultName: len(result) > 0, earlierName: m.Cluster.IsZero()}
 	err := v.inputs(ctx, m.Inputs, v.folder.listInputs)
 	v.extras()
 	return err

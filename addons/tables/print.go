@@ -182,8 +182,7 @@ func (p *Printer) Finish(t table.Table, name, state string) error {
 // fields, except for Rows, Forgotten, Notes, Statement and Warnings.
 type Report struct {
 	Columns    []string           `json:"columns"`
-	Deleted    int                `json:"deleted,omitempty"` // outdated jobs of a chain
-	Earlier    string             `json:"earlier,omitempty"` // the directory with the outdated jobs of a chain that has failed
+	Earlier    string             `json:"earlier,omitempty"` // the directory with the outdated jobs of a chain
 	Failed     int                `json:"failed"`
 	Forgotten  []task.JobID       `json:"forgotten_jobs,omitempty"`
 	Helps      string             `json:"helps,omitempty"` // what to do about a chain that has stopped

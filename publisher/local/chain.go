@@ -22,9 +22,8 @@ import (
 
 // Chain is a chain on this machine. Its folder is its memory: a job that is there already is not computed again.
 type Chain struct {
-	Folder  *publisher.ChainFolder
-	Stop    *task.Stop // why Run could not go on; nil where it could
-	Deleted int        // outdated jobs of earlier runs, which Run deletes once the chain has succeeded
+	Folder *publisher.ChainFolder
+	Stop   *task.Stop // why Run could not go on; nil where it could
 
 	plan    *publisher.ChainPlan
 	passing bool                            // nobody has asked for the folder
@@ -203,11 +202,11 @@ func (c *Chain) runStep(ctx context.Context, runner sandbox.Runner, cores, step 
 	}
 }
 
-// tidy sets aside the jobs that this run did not use, and deletes them if the chain has succeeded.
+// tidy sets aside the jobs that this run did not use, and keeps them unless the folder is only temporary.
 func (c *Chain) tidy() error {
 	err := c.Folder.SetAsideUnused()
-	if err == nil && c.Stop == nil && c.FailedFinalStep() == "" {
-		c.Deleted, err = c.Folder.DiscardEarlier()
+	if err == nil && c.passing && c.Stop == nil && c.FailedFinalStep() == "" {
+		_, err = c.Folder.DiscardEarlier()
 	}
 	return err
 }

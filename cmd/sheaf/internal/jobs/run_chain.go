@@ -50,9 +50,6 @@ func (r *localRun) chain(c *local.Chain) error {
 	if out && earlier > 0 {
 		r.Report.Earlier = c.Folder.EarlierDir()
 	}
-	if out {
-		r.Report.Deleted = c.Deleted
-	}
 	r.Say("")
 	err := r.FinishChain(c.Folder)
 	if err == nil {
@@ -67,10 +64,7 @@ func (r *localRun) chain(c *local.Chain) error {
 		r.Say("%d of %s came from an earlier run.", r.reused, terminal.Plural(r.jobs, "job"))
 	}
 	if r.Report.Earlier != "" {
-		r.Say("Kept %s from earlier runs in %s, until the chain succeeds.", terminal.Plural(earlier, "job"), r.Report.Earlier)
-	}
-	if r.Report.Deleted > 0 {
-		r.Say("Deleted the earlier results of %s that changed or left the chain.", terminal.Plural(c.Deleted, "job"))
+		r.Say("Kept %s from earlier runs in %s. You can delete that directory if you no longer need them.", terminal.Plural(earlier, "job"), r.Report.Earlier)
 	}
 	if c.Stop != nil {
 		r.tellFailure(c, cmp.Or(c.Stop.Source, c.Stop.Step))
