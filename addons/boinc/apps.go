@@ -30,7 +30,7 @@ func (f *appsFlags) read(a *app) ([]formats.App, error) {
 	if f.Apps == "" {
 		return nil, nil
 	}
-	apps, left, err := boincimport.ReadApps(a.Context, f.Apps, f.Project, func(string, *formats.AppVersion) error { return nil })
+	apps, left, err := boincimport.ReadApps(a.Context, f.Apps, f.Project, boincimport.Newest(f.Apps), func(int, *formats.AppVersion) error { return nil })
 	if len(left) > 0 {
 		a.Say("Not signed:")
 		cli.SayPoints(a, left)

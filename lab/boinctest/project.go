@@ -10,6 +10,7 @@ import (
 	"maps"
 	"math/big"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -146,27 +147,40 @@ func (p *Project) Write(dir string) error {
 		files["apps/orbit/"+name] = content
 	}
 	for name, content := range files {
-		path := filepath.Join(dir, name)
-		err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600))
+		file := filepath.Join(dir, name)
+		err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, content, 0o600))
 	}
 	return err
 }
 
 // appTables returns More, followed by the tables in which update_versions records the programs and their signatures.
 func (p *Project) appTables(k *rsa.PrivateKey) (string, error) {
-	sql := p.More + "CREATE TABLE `app` (`id` int, `name` text, `deprecated` int, `beta` int);\nINSERT INTO `app` VALUES (1,'orbit',0,0);\n" +
-		"CREATE TABLE `platform` (`id` int, `name` text);\n"
-	versions := "CREATE TABLE `app_version` (`appid` int, `platformid` int, `version_num` int, `plan_class` text, `xml_doc` text, `deprecated` int, `beta` int);\n"
-	for i, name := range slices.Sorted(maps.Keys(p.Programs)) {
+	sql := p.More + "CREATE TABLE `app` (`id` int, `name` text, `deprecated` int, `beta` int, `min_version` int, `homogeneous_redundancy` int, `non_cpu_intensive` int);\n" +
+		"INSERT INTO `app` VALUES (1,'orbit',0,0,0,0,0);\n" +
+		"CREATE TABLE `platform` (`id` int, `name` text, `deprecated` int);\n"
+	docs := map[string]string{} // by directory
+	for _, name := range slices.Sorted(maps.Keys(p.Programs)) {
+		if path.Base(name) == "version.xml" {
+			continue
+		}
 		signature, err := rsa.SignPKCS1v15(nil, k, 0, []byte(hexMD5(string(p.Programs[name]))))
 		if err != nil {
 			return "", err
 		}
-		parts := strings.Split(name, "/")
-		platform, class, _ := strings.Cut(parts[1], "__")
-		sql += fmt.Sprintf("INSERT INTO `platform` VALUES (%d,'%s');\n", i+1, platform)
-		const row = "INSERT INTO `app_version` VALUES (1,%d,%s,'%s','<file_info>\\n<name>%s</name>\\n<file_signature>\\n%s</file_signature></file_info>',0,0);\n"
-		versions += fmt.Sprintf(row, i+1, strings.ReplaceAll(parts[0], ".", ""), class, parts[2], bytes.ReplaceAll(keyText(signature)[len("1024\n"):], []byte("\n"), []byte(`\n`)))
+		const file = "<file_info>\n<name>%s</name>\n<file_signature>\n%s</file_signature></file_info><file_ref><file_name>%[1]s</file_name></file_ref>"
+		docs[path.Dir(name)] += fmt.Sprintf(file, path.Base(name), keyText(signature)[len("1024\n"):])
+	}
+	versions := "CREATE TABLE `app_version` (`appid` int, `platformid` int, `version_num` int, `plan_class` text, `xml_doc` text, " +
+		"`deprecated` int, `beta` int, `min_core_version` int, `max_core_version` int);\n"
+	ids := map[string]int{}
+	for _, dir := range slices.Sorted(maps.Keys(docs)) {
+		platform, class, _ := strings.Cut(path.Base(dir), "__")
+		if ids[platform] == 0 {
+			ids[platform] = len(ids) + 1
+			sql += fmt.Sprintf("INSERT INTO `platform` VALUES (%d,'%s',0);\n", ids[platform], platform)
+		}
+		const row = "INSERT INTO `app_version` VALUES (1,%d,%s,'%s','%s',0,0,0,0);\n"
+		versions += fmt.Sprintf(row, ids[platform], strings.ReplaceAll(path.Dir(dir), ".", ""), class, strings.ReplaceAll(docs[dir], "\n", `\n`))
 	}
 	return sql + versions, nil
 }

@@ -19,6 +19,8 @@ type Site struct {
 	UploadURL  string
 	Schedulers []string // URLs
 	CodeKey    formats.PublicKey
+
+	Homogeneous, NonCPUIntensive bool // config.xml sets these for all applications
 }
 
 // ReadSite reads config.xml, html/user/schedulers.txt and the public code-signing key of a project's directory.
@@ -29,6 +31,7 @@ func ReadSite(ctx context.Context, dir string) (s Site, err error) {
 	}
 	config := root.first("config")
 	s.Name, s.MasterURL, s.UploadURL = config.text("long_name"), config.text("master_url"), config.text("upload_url")
+	s.Homogeneous, s.NonCPUIntensive = config.has("homogeneous_redundancy"), config.has("non_cpu_intensive")
 
 	listed, err := readText(ctx, filepath.Join(dir, "html", "user", "schedulers.txt"), maxXML)
 	if err != nil {

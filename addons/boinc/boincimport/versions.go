@@ -20,47 +20,74 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// ReadApps reads the applications under apps in a BOINC project's directory, for a project of a cluster. It takes the
-// newest usable version for each platform and plan class, and returns why it left others behind. accept may add signatures
-// to a version, or refuse it.
-func ReadApps(ctx context.Context, dir, owner string, accept func(app string, v *formats.AppVersion) error) (apps []formats.App, left []string, _ error) {
+// Candidate is a version that ReadApps is to read. Until then, it has only its number, platform and plan class.
+type Candidate struct {
+	App string
+	formats.AppVersion
+	Refusal error // why it must stay behind, if that is already known
+}
+
+// Newest returns the highest version of each application, platform and plan class in a BOINC project's directory.
+func Newest(dir string) (all []Candidate) {
+	for _, name := range folders(filepath.Join(dir, "apps")) {
+		seen := map[string]bool{}
+		for _, number := range newestFirst(filepath.Join(dir, "apps", name)) {
+			for _, kind := range folders(filepath.Join(dir, "apps", name, number)) {
+				platform, class, _ := strings.Cut(kind, "__")
+				if !seen[kind] {
+					all = append(all, Candidate{App: name, AppVersion: formats.AppVersion{Platform: formats.Platform(platform), Number: versionNumber(number), Class: class}})
+				}
+				seen[kind] = true
+			}
+		}
+	}
+	return all
+}
+
+// ReadApps reads versions from a BOINC project's directory, for a project of a cluster, and returns why it left some behind.
+// It never takes another version instead. The candidates must be grouped by application. accept may add signatures to the
+// one with that index, or refuse it.
+func ReadApps(ctx context.Context, dir, owner string, candidates []Candidate, accept func(int, *formats.AppVersion) error) (apps []formats.App, left []string, _ error) {
 	specs, err := readPlanClasses(ctx, dir)
 	if err != nil {
 		return nil, nil, err
 	}
 	titles, _ := readXML(ctx, filepath.Join(dir, "project.xml"), "boinc") // an application needs no title
-	for _, name := range folders(filepath.Join(dir, "apps")) {
-		app, taken := formats.App{Project: owner, Name: name}, map[string]bool{}
+	for i, c := range candidates {
+		err := c.read(ctx, dir, specs)
+		if err == nil {
+			err = accept(i, &c.AppVersion)
+		}
+		if err != nil {
+			left = append(left, fmt.Sprintf("%s %s: %v", c.App, c.Label(), err))
+			continue
+		}
+		if len(apps) == 0 || apps[len(apps)-1].Name != c.App {
+			apps = append(apps, formats.App{Project: owner, Name: c.App})
+		}
+		app := &apps[len(apps)-1]
+		app.Versions = append(app.Versions, c.AppVersion)
 		for _, e := range titles.all("app") {
-			if e.text("name") == name {
+			if e.text("name") == c.App {
 				app.Title = e.text("user_friendly_name")
 			}
 		}
-		for _, number := range newestFirst(filepath.Join(dir, "apps", name)) {
-			for _, kind := range folders(filepath.Join(dir, "apps", name, number)) {
-				if taken[kind] {
-					continue
-				}
-				platform, class, _ := strings.Cut(kind, "__")
-				v := formats.AppVersion{Platform: formats.Platform(platform), Number: versionNumber(number), Class: class}
-				p := newProject(Source{Dir: dir})
-				p.version, p.class = filepath.Join(dir, "apps", name, number, kind), classOf(class, specs)
-				err := p.describe(ctx, &v)
-				if err == nil {
-					err = accept(name, &v)
-				}
-				if taken[kind] = err == nil; err == nil {
-					app.Versions = append(app.Versions, v)
-				} else {
-					left = append(left, fmt.Sprintf("%s %s: %v", name, v.Label(), err))
-				}
-			}
-		}
-		if len(app.Versions) > 0 {
-			apps = append(apps, app)
-		}
 	}
 	return apps, left, ctx.Err()
+}
+
+func (c *Candidate) read(ctx context.Context, dir string, specs *element) error {
+	if c.Refusal != nil {
+		return c.Refusal
+	}
+	p, kind := newProject(Source{Dir: dir}), strings.TrimSuffix(string(c.Platform)+"__"+c.Class, "__")
+	for _, number := range folders(filepath.Join(dir, "apps", c.App)) {
+		p.version, p.class = filepath.Join(dir, "apps", c.App, number, kind), classOf(c.Class, specs)
+		if versionNumber(number) == c.Number && fsutil.IsDir(p.version) {
+			return p.describe(ctx, &c.AppVersion)
+		}
+	}
+	return errors.New("its directory under apps is missing; copy it from the old server")
 }
 
 func newestFirst(app string) []string {

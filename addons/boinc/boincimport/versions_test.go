@@ -25,7 +25,7 @@ func TestWhichVersionsAreRead(t *testing.T) {
 	}
 	for want, project := range map[string]files{
 		"2.00 windows_x86_64 api 7.20.5":         {dir + "windows_x86_64/a.exe": "\x00API_VERSION_7.20.5\x00", "apps/fold/1.90/windows_x86_64/b.exe": "x"},
-		"1.90 windows_x86_64":                    {dir + "windows_x86_64/a%.exe": "x", "apps/fold/1.90/windows_x86_64/b.exe": "x"},
+		"2.00 windows_x86_64: the name of the":   {dir + "windows_x86_64/a%.exe": "x", "apps/fold/1.90/windows_x86_64/b.exe": "x"},
 		"{Cores:2 Threads:true GPU: ":            {linux + "__mt/main": "x"},
 		"GPU:NVIDIA Features:[] Inexact:true":    {linux + "__opencl_nvidia_101/main": "x"},
 		"GPU: Features:[] Inexact:true":          {linux + "/main": "x", linux + "/version.xml": fmt.Sprintf(listing, "<inexact/>")},
@@ -52,11 +52,14 @@ func TestWhichVersionsAreRead(t *testing.T) {
 				}
 			}
 		}
-		apps, got, err := ReadApps(t.Context(), root, "science", func(string, *formats.AppVersion) error { return nil })
+		apps, got, err := ReadApps(t.Context(), root, "science", Newest(root), func(int, *formats.AppVersion) error { return nil })
 		for _, app := range apps {
 			for _, v := range app.Versions {
 				got = append(got, fmt.Sprintf("%s api %s wrapper %v %+v", v.Label(), v.API, v.Wrapper, v.Needs))
 			}
+		}
+		if text := strings.Join(got, "\n"); strings.Contains(text, "1.90") {
+			t.Errorf("an older version is used: %s", text)
 		}
 		if err != nil || !strings.Contains(strings.Join(got, "\n"), want) || strings.Count(strings.Join(got, "\n"), " api ") > 1 {
 			t.Errorf("got %q, %v; want %q", got, err, want)

@@ -39,7 +39,7 @@ func readText(ctx context.Context, path string, limit int64) ([]byte, error) {
 	}
 	text, err := textfile.Decode(b)
 	if _, other := textfile.KindOf(b); err != nil && !other && !bytes.Contains(b, []byte{0}) {
-		text, err = charmap.ISO8859_1.NewDecoder().Bytes(b) // BOINC's own encoding
+		text, err = charmap.Windows1252.NewDecoder().Bytes(b) // BOINC's own Latin-1, with the letters that Windows adds
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)

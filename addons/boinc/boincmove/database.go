@@ -48,11 +48,25 @@ type host struct {
 	credit   credit
 }
 
-// version is a row of app_version that is neither deprecated nor in beta.
-type version struct {
+// app is an application that is not deprecated.
+type app struct {
+	name                         string
+	minVersion                   int
+	beta                         bool
+	homogeneous, nonCPUIntensive bool
+}
+
+// slot is where the old scheduler offers just one version: the highest that is not deprecated.
+type slot struct {
 	app, platform uint32
-	number        int
-	class, xml    string
+	class         string
+}
+
+type version struct {
+	number               int
+	xml                  string
+	beta                 bool
+	minClient, maxClient uint32 // 0: no limit
 }
 
 type consentKey struct{ user, kind uint32 }
@@ -67,9 +81,9 @@ type database struct {
 	users     []user
 	teams     []team
 	hosts     []host // only those with credit
-	versions  []version
-	apps      map[uint32]string // the names of those that are neither deprecated nor in beta
-	platforms map[uint32]string
+	versions  map[slot]version
+	apps      map[uint32]app
+	platforms map[uint32]string      // those that are not deprecated
 	consents  map[consentKey]consent // the latest of each
 	export    uint32                 // the kind of consent that the statistics need; 0: none
 
@@ -80,7 +94,7 @@ type database struct {
 }
 
 func readDatabase(dump io.Reader) (d *database, err error) {
-	d = &database{consents: map[consentKey]consent{}, apps: map[uint32]string{}, platforms: map[uint32]string{}}
+	d = &database{consents: map[consentKey]consent{}, versions: map[slot]version{}, apps: map[uint32]app{}, platforms: map[uint32]string{}}
 	table := func(row func(*sqldump.Row), columns ...string) sqldump.Table {
 		return sqldump.Table{Columns: columns, Row: func(r *sqldump.Row) error {
 			row(r)
@@ -97,9 +111,9 @@ func readDatabase(dump io.Reader) (d *database, err error) {
 		"user":         credited(d.addUser, "authenticator", "name", "email_addr", "passwd_hash", "cross_project_id", "create_time", "teamid", "show_hosts"),
 		"team":         credited(d.addTeam, "name", "create_time"),
 		"host":         credited(d.addHost, "userid", "rpc_time"),
-		"app":          table(d.addApp, "id", "name", "deprecated", "beta"),
-		"platform":     table(d.addPlatform, "id", "name"),
-		"app_version":  table(d.addVersion, "appid", "platformid", "version_num", "plan_class", "xml_doc", "deprecated", "beta"),
+		"app":          table(d.addApp, "id", "name", "deprecated", "beta", "min_version", "homogeneous_redundancy", "non_cpu_intensive"),
+		"platform":     table(d.addPlatform, "id", "name", "deprecated"),
+		"app_version":  table(d.addVersion, "appid", "platformid", "version_num", "plan_class", "xml_doc", "deprecated", "beta", "min_core_version", "max_core_version"),
 		"result":       table(d.addResult, "server_state", "outcome", "validate_state"),
 		"consent":      table(d.addConsent, "userid", "consent_type_id", "consent_time", "consent_flag"),
 		"consent_type": table(d.addConsentType, "id", "shortname", "enabled"),
@@ -156,19 +170,24 @@ func (d *database) addHost(r *sqldump.Row) {
 	}
 }
 
-func isWithdrawn(r *sqldump.Row) bool { return r.Number("deprecated") != 0 || r.Number("beta") != 0 }
+func isSet(r *sqldump.Row, column string) bool { return r.Number(column) != 0 }
 
 func (d *database) addApp(r *sqldump.Row) {
-	if !isWithdrawn(r) {
-		d.apps[r.ID("id")] = r.Text("name")
+	if !isSet(r, "deprecated") {
+		d.apps[r.ID("id")] = app{r.Text("name"), int(r.ID("min_version")), isSet(r, "beta"), isSet(r, "homogeneous_redundancy"), isSet(r, "non_cpu_intensive")}
 	}
 }
 
-func (d *database) addPlatform(r *sqldump.Row) { d.platforms[r.ID("id")] = r.Text("name") }
+func (d *database) addPlatform(r *sqldump.Row) {
+	if !isSet(r, "deprecated") {
+		d.platforms[r.ID("id")] = r.Text("name")
+	}
+}
 
 func (d *database) addVersion(r *sqldump.Row) {
-	if !isWithdrawn(r) {
-		d.versions = append(d.versions, version{r.ID("appid"), r.ID("platformid"), int(r.ID("version_num")), r.Text("plan_class"), r.Bytes("xml_doc")})
+	at, number := slot{r.ID("appid"), r.ID("platformid"), r.Text("plan_class")}, int(r.ID("version_num"))
+	if !isSet(r, "deprecated") && number > d.versions[at].number {
+		d.versions[at] = version{number, r.Bytes("xml_doc"), isSet(r, "beta"), r.ID("min_core_version"), r.ID("max_core_version")}
 	}
 }
 

@@ -56,7 +56,7 @@ func Read(ctx context.Context, dir, dump string, progress Progress) (*Move, erro
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dump, err)
 	}
-	if err := m.readApps(ctx, dir, d); err != nil {
+	if err := m.readApps(ctx, dir, &site, d); err != nil {
 		return nil, err
 	}
 	m.origin.At, m.origin.LastAccount, m.origin.LastHost = millis(d.latest), d.lastUser, d.lastHost

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/boincmove"
-	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/addons/boinc/gateway"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/lab/boinctest"
@@ -36,10 +35,13 @@ func read(t testing.TB, dir string, dump []byte) (*boincmove.Move, error) {
 }
 
 func TestNamesFit(t *testing.T) {
+	if got := gateway.UserName("\x8aimon \x8ei\x9aka \x81\xe9"); got != "Šimon Žiška é" {
+		t.Errorf("a name in Windows' code page becomes %q", got)
+	}
 	p := &boinctest.Project{Teams: []boinctest.Team{
 		{ID: 1, Name: "Team Kepler", Credit: 1}, {ID: 2, Name: "team-kepler!", Credit: 5}, {ID: 3, Name: "Team Kepler 1", Credit: 2}, {ID: 4, Name: "***"},
 	}}
-	for i, name := range []string{"<b>Ada</b>", "=1+1", "^_^", "", "&#26446;&#26126;", "AT&T", "two\nlines", strings.Repeat("é", 40), "é\u0301\u0301\u0301\u0301"} {
+	for i, name := range []string{"<b>Ada</b>", "=1+1", "^_^", "", "&#26446;&#26126;", "AT&T", "two\nlines", strings.Repeat("é", 40), "é\u0301\u0301\u0301\u0301", "\x8aimon \x8ei\x9aka"} {
 		p.Users = append(p.Users, boinctest.User{ID: i + 1, Name: name})
 	}
 	m, err := read(t, write(t, p), p.Dump())
@@ -58,7 +60,7 @@ func TestNamesFit(t *testing.T) {
 			names = append(names, a.Name)
 		}
 	}
-	want := "team-kepler!|Team Kepler 1|No. 1-1|*** 4|<b>Ada</b>|=1+1|^_^ 3|4|李明|AT&T|two lines|" + strings.Repeat("é", 32) + "|No. 9-1"
+	want := "team-kepler!|Team Kepler 1|No. 1-1|*** 4|<b>Ada</b>|=1+1|^_^ 3|4|李明|AT&T|two lines|" + strings.Repeat("é", 32) + "|No. 9-1|Šimon Žiška"
 	if got := strings.Join(names, "|"); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
@@ -149,38 +151,4 @@ func TestRefusals(t *testing.T) {
 	if _, err := read(t, t.TempDir(), p.Dump()); err == nil || !strings.Contains(err.Error(), "specify the BOINC project's directory") {
 		t.Errorf("an empty directory: %v", err)
 	}
-}
-
-func TestOnlyReleasedVersionsMove(t *testing.T) {
-	dir := write(t, &boinctest.Project{Users: []boinctest.User{{ID: 1}}, Programs: map[string][]byte{"1.00/windows_x86_64/old.exe": []byte("old"), "1.01/windows_x86_64/new.exe": []byte("new")}})
-	dump, err := os.ReadFile(filepath.Join(dir, "dump.sql"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	check := func(dump, want string) {
-		t.Helper()
-		m, err := read(t, dir, []byte(dump))
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := m.LeftVersions
-		if len(m.Applications) > 0 {
-			list, err := formats.DecodeList(m.AddApps(nil, "orbits").List())
-			if err != nil {
-				t.Fatal(err)
-			}
-			got = append(got, "moves "+list.Files()[0].File)
-		}
-		if text := strings.Join(got, "; "); !strings.HasSuffix(text, want) {
-			t.Errorf("got %q, want it to end with %q", text, want)
-		}
-	}
-	check(string(dump), "moves new.exe")
-	check(strings.Replace(string(dump), ",0,0);\n-- Dump", ",1,0);\n-- Dump", 1), "with new.exe; moves old.exe")
-	check(strings.Replace(string(dump), "(1,'orbit',0,0)", "(1,'orbit',0,1)", 1), "with old.exe")
-	check(strings.Replace(string(dump), ",101,''", ",101,'mt'", 1), "with new.exe; moves old.exe")
-	if err := os.WriteFile(filepath.Join(dir, "apps", "orbit", "1.01", "windows_x86_64", "new.exe"), []byte("changed"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	check(string(dump), formats.ErrSignature.Error()+"; moves old.exe")
 }

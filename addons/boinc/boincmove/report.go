@@ -37,6 +37,9 @@ const (
 	lostPasswords    = "passwords in an unknown form; the account keys still work"
 	changedNames     = "names that Sheaf must shorten or extend"
 	idleHosts        = "computers idle for 90 days; their accounts keep the credit"
+
+	homogeneousVersions = "homogeneous_redundancy; these versions move as inexact, so their jobs need a tolerance, and their version.xml needs <inexact/> before you sign them again"
+	lightVersions       = "non_cpu_intensive; each task of these versions occupies a core"
 )
 
 // leftTables are the tables whose content volunteers will miss.

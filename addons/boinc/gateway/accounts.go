@@ -15,6 +15,8 @@ import (
 
 	"golang.org/x/crypto/argon2"
 
+	"golang.org/x/text/encoding/charmap"
+
 	"github.com/sheafgrid/sheaf/addons/site/content"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -251,16 +253,12 @@ func (s *Server) newAccount(r *http.Request, q signUp) (o owner, existed bool, e
 const maxUserName = 64
 
 // UserName makes a name fit. BOINC Manager sends the one that the system has for its user, who cannot type another, so
-// a refusal would leave them without an account. Where it is not UTF-8 it is ISO 8859-1, BOINC's own encoding.
+// a refusal would leave them without an account. Older versions send it in Windows' code page instead of UTF-8.
 func UserName(text string) string {
-	runes := []rune(text)
 	if !utf8.ValidString(text) {
-		runes = runes[:0]
-		for _, b := range []byte(text) {
-			runes = append(runes, rune(b))
-		}
+		text, _ = charmap.Windows1252.NewDecoder().String(text) // it accepts every byte
 	}
-	runes = slices.DeleteFunc(runes, func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) })
+	runes := slices.DeleteFunc([]rune(text), func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) && !unicode.IsSpace(r) })
 	name := strings.Join(strings.Fields(string(runes)), " ")
 	return strings.TrimSpace(strings.ToValidUTF8(name[:min(len(name), maxUserName)], ""))
 }

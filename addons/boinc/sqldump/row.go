@@ -21,8 +21,15 @@ type Row struct {
 	err     error
 }
 
-// Bytes returns a value as it stands in the dump.
-func (r *Row) Bytes(column string) string { return r.values[slices.Index(r.columns, column)] }
+// Bytes returns a value without interpreting it as text.
+func (r *Row) Bytes(column string) string {
+	value := r.values[slices.Index(r.columns, column)]
+	if len(value) >= maxToken {
+		r.err = fmt.Errorf("column %q has a value of 1 MiB or more, which cannot be imported; shorten it in the database", column)
+		return ""
+	}
+	return value
+}
 
 // Number returns a finite number. NULL counts as 0.
 func (r *Row) Number(column string) float64 {

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// maxToken is how many bytes of a token are kept. The rest is skipped, so a large blob takes no memory.
-const maxToken = 4096
+// maxToken is how many bytes of a token are kept. The rest is skipped, so that a large blob takes little memory, and Row
+// refuses such a value. BOINC's scheduler reads at most 256 KiB of a column, which may be dumped in hexadecimal.
+const maxToken = 1 << 20
 
 // kind says what a token is. A punctuation mark stands for itself.
 type kind byte

@@ -8,6 +8,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -221,6 +222,11 @@ func (r *reader) values(row *Row, keep bool) error {
 func (r *reader) value() string {
 	if r.is("NULL") {
 		return ""
+	}
+	if digits, ok := bytes.CutPrefix(r.token, []byte("0x")); ok && r.kind == word && len(r.token) < maxToken { // from --hex-blob
+		if blob, err := hex.AppendDecode(nil, digits); err == nil {
+			return string(blob)
+		}
 	}
 	return string(r.token)
 }

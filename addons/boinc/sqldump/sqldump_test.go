@@ -40,9 +40,14 @@ var dumps = []struct{ what, dump, want string }{
 	{"a question mark in Latin-1", "/*!40101 SET NAMES latin1 */;" + users + named("Who?") + end, "[1 1 Who?] map[user:1]"},
 	{"other tables", "CREATE TABLE `post` (`a` blob, `b` bit, `c` blob);\nINSERT INTO `post` VALUES (_binary 'x);',b'1',0xFF),('" +
 		strings.Repeat("x", 1e5) + "',-1e-7,NULL);\n" + users + end, "[] map[post:2 user:0]"},
+	{"a long value", users + named(strings.Repeat("x", 1e5)+"!") + end, "[1 1 " + strings.Repeat("x", 1e5) + "!]"},
+	{"hexadecimal", users + "INSERT INTO `user` VALUES (1,'a',0x416461),(2,'a',_binary 0x426F),(3,'a','0x41');\n" + end, "[1 1 Ada 2 2 Bo 3 3 0x41]"},
+	{"a huge value that is not needed", users + "INSERT INTO `user` VALUES (1,'" + strings.Repeat("x", 2e6) + "','Ada');\n" + end, "[1 1 Ada]"},
 	{"a routine", users + "DELIMITER ;;\nCREATE PROCEDURE `p`() BEGIN SET a=1; " + named("Eve") + "END ;;\nDELIMITER ;\n" + end, "[] map[user:0]"},
 
 	{"lost characters", "/*!40101 SET NAMES latin1 */;" + strings.Replace(users, "latin1", "utf8mb4", 1) + named("??") + end, `error: line 8, table "user": column "name" has question marks`},
+	{"a huge value", users + named(strings.Repeat("x", 2e6)) + end, `error: line 8, table "user": column "name" has a value of 1 MiB or more`},
+	{"a huge hexadecimal value", users + "INSERT INTO `user` VALUES (1,'a',0x" + strings.Repeat("41", 6e5) + ");\n" + end, `error: line 8, table "user": column "name" has a value of`},
 	{"a missing column", strings.ReplaceAll(users, "`name`", "`nick`") + end, `error: line 7, table "user": unknown schema: the table has no column "name"`},
 	{"a short row", users + "INSERT INTO `user` VALUES (1,'a');\n" + end, `error: line 8, table "user": a row does not have a value for each of the 3 columns`},
 	{"a long row", users + "INSERT INTO `user` VALUES (1,'a','b','c','d');\n" + end, `error: line 8, table "user": a row does not have`},
