@@ -116,15 +116,18 @@ func (s *sampler) mismatch(ctx context.Context, i uint64, cpus []string) (Mismat
 }
 
 // repeat computes a task again, and returns errUnstable unless the result is the same. WebAssembly resumes exactly, but a
-// native program may not, so it is interrupted once, as it may have been on a volunteer's machine. It may depend on chance,
-// so it runs for a few seconds. It may also depend on the date, so the first task ever drawn is repeated too.
+// native program may not, so each run is interrupted at another point, as it may have been on a volunteer's machine. It may
+// depend on chance, so it runs for a few seconds. It may also depend on the date, so the first task ever drawn is repeated too.
 func (s *sampler) repeat(ctx context.Context, i uint64, below map[uint64]result, first own) error {
 	if !s.native(s.level) {
 		return s.reproduce(ctx, i, below, first, 0)
 	}
+	const leastRuns = 5
+	began := time.Now()
 	err := s.reproduce(ctx, i, below, first, max(1, time.Duration(first.Work/4)))
-	for runs, began := 1, time.Now(); err == nil && (runs < 5 || time.Since(began) < 3*time.Second); runs++ {
-		err = s.reproduce(ctx, i, below, first, 0)
+	step := time.Since(began) / leastRuns // on a busy machine, the CPU time would cover only the task's beginning
+	for runs := 1; err == nil && (runs < leastRuns || time.Since(began) < 3*time.Second); runs++ {
+		err = s.reproduce(ctx, i, below, first, step*time.Duration(runs%leastRuns))
 	}
 	if err != nil || s.level > 0 || s.spec.Prove != nil || s.units.count == 0 {
 		return err
