@@ -205,6 +205,7 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 			x.Meter = task.Image3Support
 		}
 	}
+	x.StrictImages = true
 	x.Private = !rules.Lent
 	x.Brief, x.KnownJobs, x.KnownProfile = true, r.knownJobs(time.Now()), r.profile.Changed
 	queue := r.planned(time.Now())

@@ -97,6 +97,8 @@ type Exchange struct {
 	MatrixSpeed uint32 `msgpack:"s,omitempty"`
 	// ImageRoom is how many bytes of its disk a container image may take; 0: it runs none.
 	ImageRoom uint64 `msgpack:"g,omitempty"`
+	// StrictImages says that the client can run jobs with task.Image.Strict.
+	StrictImages bool `msgpack:"I,omitempty"`
 	// Widest is the most cores that one of the wanted attempts may use; 0: it runs no task with a task.Workspace.
 	Widest uint16 `msgpack:"W,omitempty"`
 	// RestMillis asks to skip routine calls for this long, because the machine is busy or paused. The reply says how much

@@ -21,6 +21,7 @@ type Needs struct {
 	Stdin   bool   // the tasks have a standard input
 	Setup   bool   // the tasks have a task.Setup
 	Image3  bool   // the program is an image of version 3
+	Strict  bool   // the program is an image with task.Image.Strict
 	App     string // a task.BOINCApp, which lets BOINC clients run the tasks whatever else they need
 	Regions []task.Region
 }
@@ -32,6 +33,7 @@ func NeedsOf(spec *task.JobSpec, level uint8) Needs {
 		Stdin: level == 0 && spec.Stdin != "", Setup: level == 0 && spec.Setup != nil,
 	}
 	n.Image3 = n.Disk > 0 && spec.Image.Version3
+	n.Strict = n.Disk > 0 && spec.Image.Strict
 	if setup := spec.SetupOf(level); setup.HasWorkspace() {
 		n.Cores = setup.Cores()
 		for _, in := range slices.Concat(spec.Inputs, spec.Results) {
@@ -70,6 +72,9 @@ func (n *Needs) Path(project string) string {
 	if n.Image3 {
 		q.Set("image3", "1")
 	}
+	if n.Strict {
+		q.Set("strict", "1")
+	}
 	if n.App != "" {
 		q.Set("app", n.App)
 	}
@@ -92,6 +97,7 @@ func ParseNeeds(q url.Values) (Needs, error) {
 		return Needs{}, Refuse(CodeMalformed, "got %d regions, but the limit is %d", len(q["region"]), task.MaxRegions)
 	}
 	n := Needs{Meter: uint16(meter), Memory: memory, Cores: int(cores), Disk: disk, Stdin: q.Get("stdin") == "1", Setup: q.Get("setup") == "1", Image3: q.Get("image3") == "1", App: q.Get("app")}
+	n.Strict = q.Get("strict") == "1"
 	for _, name := range q["region"] {
 		r := task.Region(name)
 		if r == "" || r.Check() != nil {

@@ -32,6 +32,9 @@ type ClusterView struct {
 	// Image2 reports whether the cluster accepts images of version 2, including pinned images.
 	Image2 bool `json:"supports_image2,omitempty"`
 
+	// StrictImages reports whether the cluster accepts images of version 4, and those of version 1 that refuse file locks.
+	StrictImages bool `json:"supports_strict_images,omitempty"`
+
 	// Sites reports whether the cluster accepts jobs that ask for trusted sites.
 	Sites bool `json:"supports_trusted_sites,omitempty"`
 

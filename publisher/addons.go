@@ -10,7 +10,6 @@ import (
 	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/addons/python/scripts"
 	"github.com/sheafgrid/sheaf/publisher/software"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // Released programs plan scripts, environments and images without any wiring, so this one file imports the add-ons.
@@ -20,11 +19,13 @@ func scriptsOf(j *software.Job) software.Scripts { return scripts.New(j) }
 
 func isImage(path string) bool { return image.Is(path) }
 
-func readImage(ctx context.Context, j *software.Job, digest func(string) task.Digest, tell func(read, all int64)) (*software.Image, error) {
-	return imageplan.Read(ctx, j, digest, tell)
+func readImage(ctx context.Context, j *software.Job, tell func(read, all int64)) (*software.Image, error) {
+	return imageplan.Read(ctx, j, tell)
 }
 
-func imageVersion3(manifest []byte) (*software.Image, error) { return imageplan.Version3(manifest) }
+func executableImage(ctx context.Context, j *software.Job, files map[string][]byte) (*software.Image, error) {
+	return imageplan.OfExecutables(ctx, j, files)
+}
 
 func imageAdvice(stderr string) string       { return image.Advice(stderr) }
 func environmentAdvice(stderr string) string { return environments.Advice(stderr) }

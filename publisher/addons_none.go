@@ -16,11 +16,13 @@ const needsAddon = "%s need an add-on, but this program was built with the tag n
 func scriptsOf(j *software.Job) software.Scripts { return noScripts{j} }
 func isImage(string) bool                        { return false }
 
-func readImage(_ context.Context, j *software.Job, _ func(string) task.Digest, _ func(int64, int64)) (*software.Image, error) {
+func readImage(_ context.Context, j *software.Job, _ func(int64, int64)) (*software.Image, error) {
 	return nil, j.Fail("image", needsAddon, "container images")
 }
 
-func imageVersion3([]byte) (*software.Image, error) { return nil, errors.ErrUnsupported }
+func executableImage(context.Context, *software.Job, map[string][]byte) (*software.Image, error) {
+	return nil, errors.ErrUnsupported
+}
 
 func imageAdvice(string) string       { return "" }
 func environmentAdvice(string) string { return "" }

@@ -160,9 +160,6 @@ func (p *ChainPlan) add(job *Plan) {
 			continue
 		}
 		p.Versions[i].Asked = p.Versions[i].Asked || v.Asked
-		if v.image != nil && v.image.Fallback == nil { // this step cannot do without version 2
-			p.Versions[i].image = v.image
-		}
 	}
 	p.Strict = p.Strict || job.Strict
 	p.steps, p.Warnings = append(p.steps, job), append(p.Warnings, job.Warnings...)

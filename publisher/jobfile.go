@@ -71,7 +71,7 @@ type JobFile struct {
 	ChunkSize uint64 // calls in each task, or ChunkAuto; 0 means one. The program must support packing.
 
 	Contract     wasm.Contract // of all its programs in WebAssembly; "": each gets the one that suits it
-	ImageVersion int           // 1 to 3 for a job with an Image, or 3 for an environment; 0 lets Sheaf choose
+	ImageVersion int           // of an Image, an environment or a static executable; 0 means task.NewestImage
 
 	Packages []string      // for its scripts: paths, or names as pip takes them
 	Runtime  string        // for its scripts; "": the one that Python finds

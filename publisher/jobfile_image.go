@@ -79,11 +79,3 @@ func (f *JobFile) inCommand(text string) string {
 	_, rest, _ := strings.Cut(text, "]")
 	return fmt.Sprintf("%s%s[%d]%s", prefix, key, i, rest)
 }
-
-func (r *yamlReader) imageVersion(n *yaml.Node, f *JobFile) int {
-	version := int(r.unsigned("image_version", n, 0, 1, 3, "2"))
-	if n != nil && f.Image == "" && version < 3 {
-		r.Fail(n, "image_version: this key applies only to jobs with an image; remove it")
-	}
-	return version
-}

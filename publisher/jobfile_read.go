@@ -106,7 +106,7 @@ func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	}
 	r.python(k, f)
 	f.Contract = r.contract(k["contract"])
-	f.ImageVersion = r.imageVersion(k["image_version"], f)
+	f.ImageVersion = int(r.unsigned("image_version", k["image_version"], 0, 1, task.NewestImage, "1"))
 	f.Collect = r.collect(k["collect"])
 	f.Columns = r.Texts("columns", k["columns"], "[peak, final]")
 	if dir := r.file("gather", k["gather"], "."); dir != "" {

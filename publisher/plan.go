@@ -45,8 +45,6 @@ type Version struct {
 	Program task.Digest
 	Meter   uint16
 	Asked   bool // somebody asked for the contract that Meter names
-
-	image *software.Image // see FitOldCluster
 }
 
 // maxTaskInputs bounds the inputs of a task together, in bytes: volunteers' sandboxes hold them in memory.
@@ -201,11 +199,12 @@ func withBlobs(list, blobs []Blob) []Blob {
 func (pl *planner) planPrograms(ctx context.Context, p *Plan, runtime shipped, tell func(read, all int64)) (err error) {
 	spec := &p.Spec
 	add := func(key, name, app string, limits task.Limits) (task.Digest, uint16, error) {
-		blob, meter, err := pl.program(key, name, limits, runtime)
-		if err == nil {
-			pl.addVersion(p, app, blob, meter)
+		program, err := pl.program(key, name, limits, runtime)
+		if err != nil {
+			return task.Digest{}, 0, err
 		}
-		return blob.Digest, meter, err
+		pl.addVersion(p, app, program.blob, program.Meter)
+		return program.blob.Digest, program.Meter, nil
 	}
 	switch {
 	case pl.environment != nil:
@@ -213,7 +212,7 @@ func (pl *planner) planPrograms(ctx context.Context, p *Plan, runtime shipped, t
 	case pl.Image != "":
 		err = pl.planImage(ctx, p, tell)
 	default:
-		_, _, err = add("program", pl.Program, pl.App, pl.Limits)
+		err = pl.planProgram(ctx, p, runtime)
 	}
 	if err != nil {
 		return err
@@ -261,14 +260,14 @@ func (pl *planner) planNumeric(p *Plan) error {
 	return nil
 }
 
-// program returns the blob that is signed for a program, and its meter. For a script, that is the runtime.
-func (pl *planner) program(key, name string, limits task.Limits, runtime shipped) (Blob, uint16, error) {
+// program returns a program under the job's contract. For a script, that is the runtime.
+func (pl *planner) program(key, name string, limits task.Limits, runtime shipped) (shipped, error) {
 	if cpython.IsScript(name) {
 		if need := uint64(runtime.Info.Memory.Min) * task.WasmPage; need > limits.Memory {
-			return Blob{}, 0, pl.fail(key, "the script %w: Python needs %s of memory to start, but the limit is %s; raise limits.memory",
+			return shipped{}, pl.fail(key, "the script %w: Python needs %s of memory to start, but the limit is %s; raise limits.memory",
 				ErrProgram, quantity.BytesText(int64(need)), quantity.BytesText(int64(limits.Memory)))
 		}
-		return runtime.blob, runtime.Under(pl.Contract).Meter, nil
+		return shipped{runtime.Under(pl.Contract), runtime.blob}, nil
 	}
 	path := pl.local(name)
 	p, err := software.Once(pl.memo, func() (shipped, error) {
@@ -277,11 +276,11 @@ func (pl *planner) program(key, name string, limits task.Limits, runtime shipped
 	}, "program", path, limits.Memory)
 	switch {
 	case errors.Is(err, ErrProgram):
-		return Blob{}, 0, pl.fail(key, "%q %w", clip(name), err)
+		return shipped{}, pl.fail(key, "%q %w", clip(name), err)
 	case err != nil:
-		return Blob{}, 0, pl.fileError(key, name, err)
+		return shipped{}, pl.fileError(key, name, err)
 	}
-	return p.blob, p.Under(pl.Contract).Meter, nil
+	return shipped{p.Under(pl.Contract), p.blob}, nil
 }
 
 // shipped is a program with its blob.

@@ -168,7 +168,7 @@ func TestPlanChoosesHowResultsAreChecked(t *testing.T) {
 	}
 }
 
-// An executable is shipped as it is, and its meter says what runs it.
+// An executable is shipped in an image for its architecture.
 func TestPlanNative(t *testing.T) {
 	hello := greeter.Hello(task.MeterLinuxARM64)
 	dir := jobFolder(t, map[string]string{
@@ -176,10 +176,10 @@ func TestPlanNative(t *testing.T) {
 		"hello":    string(hello), "b.wasm": string(program),
 	})
 	p := mustPlan(t, dir)
-	if p.Spec.Program != task.Sum(hello) || p.Spec.Meter != task.MeterLinuxARM64 || p.Spec.Reduce.Meter != wasm.BaseMeter {
+	if len(p.Spec.Image.Layers) != 1 || p.Spec.Meter != task.MeterImage2ARM64 || p.Spec.Reduce.Meter != wasm.BaseMeter {
 		t.Errorf("got program %s with meter %d, and %d for the reduction", p.Spec.Program, p.Spec.Meter, p.Spec.Reduce.Meter)
 	}
-	if len(p.Versions) != 2 || p.Versions[0].Meter != task.MeterLinuxARM64 || p.Versions[1].Meter != wasm.BaseMeter {
+	if len(p.Versions) != 2 || p.Versions[0].Meter != task.MeterImage2ARM64 || p.Versions[1].Meter != wasm.BaseMeter {
 		t.Errorf("got versions %v", p.Versions)
 	}
 	dir = jobFolder(t, map[string]string{

@@ -51,7 +51,7 @@ func RuntimeOf(spec *task.JobSpec) string {
 	switch {
 	case spec.Lock() != nil:
 		return "environment"
-	case spec.Image != nil:
+	case spec.Image != nil && !software.RunsExecutable(spec.Args):
 		return "image"
 	case task.PlatformOf(spec.Meter).Native():
 		return "native"

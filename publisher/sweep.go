@@ -8,7 +8,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/publisher/params"
-	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -32,8 +31,7 @@ func (p *Plan) InPlaceOf(old *task.JobSpec) *Plan {
 	next.Spec = *old
 	s := &next.Spec
 	replaced := len(build.Args)
-	if words, _ := software.ScriptCommand(build.Args, build.Image != nil); words > 0 { // the old script may have taken more or fewer words
-		oldWords, _ := software.ScriptCommand(old.Args, old.Image != nil)
+	if words, oldWords := launchWords(build), launchWords(old); words+oldWords > 0 { // the old program may have taken more or fewer words
 		replaced += oldWords - words
 		if s.Prove = clone(old.Prove); s.Prove != nil {
 			s.Prove.Skip = uint8(words)

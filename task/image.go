@@ -8,6 +8,9 @@ const (
 	MaxLayers = 128            // Docker's own bound
 )
 
+// NewestImage is the image version that new jobs get by default.
+const NewestImage = 4
+
 // Image is what a job needs whose program is a container image. The program's blob is only a manifest, which names the
 // same layers; they stand here so that coordinators know what to keep, and who has room for it.
 type Image struct {
@@ -16,12 +19,16 @@ type Image struct {
 
 	// Version3 marks an image of version 3. It has the meters of version 2, but only clients with Image3Support get it.
 	Version3 bool `msgpack:"v,omitempty" since:"4"`
+
+	// Strict marks an image of version 4, or one of version 1 that refuses what it cannot provide. Only clients that say
+	// so can run it.
+	Strict bool `msgpack:"s,omitempty" since:"5"`
 }
 
 // IsImage reports whether a program with a meter is a container image. A task's arguments are then its whole command.
 func IsImage(meter uint16) bool { return meter >= MeterImageAMD64 && meter <= MeterPinnedAMD64 }
 
-// IsImage2 reports whether a program with a meter is an image of version 2 or 3.
+// IsImage2 reports whether a program with a meter is an image of version 2 or later.
 func IsImage2(meter uint16) bool { return meter >= MeterImage2AMD64 && IsImage(meter) }
 
 // ImageSupport is what a client reports as its newest meter if it can run images of version 2. It implies SetupSupport.

@@ -1,6 +1,7 @@
 // Package containers runs Linux executables and container images as tasks, without root or a container engine. Package
 // image reads and unpacks images. Package container isolates and supervises a program, using the system call filters of
-// package filters and the file locks of package locks. This package checks whether all that works on a machine.
+// package filters, the file locks of package locks and the process groups of package groups. This package checks whether
+// all that works on a machine.
 //
 // # What it needs from the core
 //

@@ -1,10 +1,7 @@
 package containers
 
 import (
-	"archive/tar"
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -36,18 +33,18 @@ func TryImage(ctx context.Context, r sandbox.Runner, folder string, version int)
 	if program == nil {
 		return errNoPlatform
 	}
-	var layer bytes.Buffer
-	w := tar.NewWriter(&layer)
-	err := w.WriteHeader(&tar.Header{Name: "hello", Mode: 0o755, Size: int64(len(program))})
-	_, err2 := w.Write(program)
-	dir, err3 := os.MkdirTemp(folder, imagedir.Unfinished+"*")
-	defer os.RemoveAll(dir)
-	if err := errors.Join(err, err2, w.Close(), err3); err != nil {
+	saved, err := image.OfExecutables(ctx, map[string][]byte{"/hello": program})
+	if err != nil {
 		return err
 	}
-	m := &image.Manifest{Version: version, Arch: sandbox.NativePlatform().Arch, Unpacked: 1 << 20, Layers: []image.Layer{{Blob: task.Sum(layer.Bytes()), Size: int64(layer.Len())}}}
-	q := sandbox.Request{Module: m.Encode(), Meter: m.Meter(), Args: []string{"/hello"}, Image: filepath.Join(dir, "image")}
-	if err := image.UnpackBriefly(ctx, m, q.Image, func(image.Layer) (io.ReadCloser, error) { return io.NopCloser(&layer), nil }); err != nil {
+	dir, err := os.MkdirTemp(folder, imagedir.Unfinished+"*")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	saved.Version = version
+	q := sandbox.Request{Module: saved.Encode(), Meter: saved.Meter(), Args: []string{"/hello"}, Image: filepath.Join(dir, "image")}
+	if err := image.UnpackBriefly(ctx, &saved.Manifest, q.Image, func(l image.Layer) (io.ReadCloser, error) { return saved.Open(ctx, l) }); err != nil {
 		return fmt.Errorf("%w: %w", sandbox.ErrNoNative, err)
 	}
 	return tryHello(ctx, r, q)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/publisher/software"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 func requirementsError(ctx context.Context, j *software.Job, err error) error {
@@ -20,6 +21,9 @@ func requirementsError(ctx context.Context, j *software.Job, err error) error {
 
 // BuildFor builds a job's environment. Steps of a chain that have the same requirements get the same value.
 func BuildFor(ctx context.Context, j *software.Job, spec *requirements.Spec) (*software.Environment, error) {
+	if j.ImageVersion == 1 {
+		return nil, j.Fail("image_version", "an environment cannot use image version 1; remove this setting")
+	}
 	r, caller := j.Requirements, j.Environments
 	build := func() (*software.Environment, error) {
 		if caller.Check != nil {
@@ -32,7 +36,7 @@ func BuildFor(ctx context.Context, j *software.Job, spec *requirements.Spec) (*s
 			return nil, err
 		}
 		j.Say("using a native environment with %s", Summary(e.Lock, append(localProjects(e.Lock), names(spec)...)...))
-		e.Version = max(e.Version, j.ImageVersion)
+		e.Version = cmp.Or(j.ImageVersion, task.NewestImage)
 		return e.planned(), nil
 	}
 	key, _ := json.Marshal(spec) // it has only strings and integers

@@ -23,6 +23,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -62,6 +63,12 @@ func (c *taskRunCommand) Run(a *app) error {
 	} else if q.Limits.Memory > task.MaxMemory {
 		return terminal.Usagef("--memory %s: expected 1 to %d MiB, or a size with its unit; only native programs can have more", memory, task.MaxMemory>>20)
 	}
+	if p.Platform().Native() && !task.IsImage(p.Meter) { // a static executable runs in an image, as it does in a job
+		if p.image, err = image.OfExecutables(a.Context, map[string][]byte{software.ExecutablePath: p.Module}); err != nil {
+			return err
+		}
+		q.Args = slices.Insert(q.Args, 0, software.ExecutablePath)
+	}
 	if p.image != nil {
 		if err := c.useImage(a, &q, p.image); err != nil {
 			return err
@@ -98,12 +105,9 @@ func (c *taskRunCommand) useImage(a *app, q *sandbox.Request, saved *image.Saved
 	if len(q.Args) == 0 {
 		return terminal.Usagef("%s has no default command; specify one: sheaf task run %s -- COMMAND", path, terminal.ShellWord(path))
 	}
-	choice, err := saved.Choose(trial.ImageUse(q, c.ImageVersion))
-	if err != nil {
+	choice, err := saved.Under(c.ImageVersion)
+	if err = cmp.Or(err, saved.CheckApptainer(q.Args)); err != nil {
 		return explainProgram(path, err)
-	}
-	if choice.Gain != "" {
-		a.Warn("using image version 2, so that the command can %s", choice.Gain)
 	}
 	q.Module, q.Meter = choice.Encode(), choice.Meter()
 	q.Layers = func(l image.Layer) (io.ReadCloser, error) { return saved.Open(a.Context, l) }

@@ -42,7 +42,7 @@ func (c *taskRunCommand) loadProgram(a *app, inputs []sandbox.InputFile) (p prog
 	defer erase()
 	tools.Check = local.CheckEnvironments
 	job.Python, job.Environments, job.OtherInputs = cli.ServerFlags{}.Python(a), tools, pathsOf(inputs)
-	job.InheritsInputs = true
+	job.InheritsInputs, job.ImageVersion = true, c.ImageVersion
 	plan, err := job.PlanEnvironment(a.Context)
 	if err != nil {
 		return p, err

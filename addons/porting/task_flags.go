@@ -41,7 +41,7 @@ type taskRunCommand struct {
 	cli.SetupFlags
 	programFlags
 
-	ImageVersion int `help:"For a container image: 1; 2, which adds a fully writable working directory and file locks; or 3, which also leaves links out of the outputs instead of failing. Default: 1, unless the image or the inputs need 2." placeholder:"N" rare:""`
+	ImageVersion int `help:"For a native program or an image: the version of the sandbox, from 1 to 4. Default: 4." placeholder:"N" rare:""`
 
 	Checkpoint      string        `help:"Checkpoint file, if the program supports checkpoints. If the run is interrupted or reaches a limit, the same command resumes from it, even with higher limits." placeholder:"FILE" group:"Checkpoints:" rare:""`
 	CheckpointEvery time.Duration `help:"How often to write the checkpoint." default:"1m" group:"Checkpoints:" rare:""`
@@ -133,10 +133,10 @@ func (c *taskRunCommand) checkProgram(p program) error {
 	switch {
 	case native && engine != 0 && engine != sandbox.EngineCompiler:
 		return terminal.Usagef("--engine %s: %s is a native program and does not use an engine; omit the flag", engine, c.Program)
-	case c.ImageVersion != 0 && p.image == nil:
-		return terminal.Usagef("--image-version: %s is not a container image; omit the flag", c.Program)
-	case c.ImageVersion < 0 || c.ImageVersion > 3:
-		return terminal.Usagef("--image-version: expected 1 to 3, but got %d", c.ImageVersion)
+	case c.ImageVersion != 0 && !native:
+		return terminal.Usagef("--image-version: %s is neither a native program nor a container image; omit the flag", c.Program)
+	case c.ImageVersion < 0 || c.ImageVersion > task.NewestImage:
+		return terminal.Usagef("--image-version: expected 1 to %d, but got %d", task.NewestImage, c.ImageVersion)
 	case native && c.GPU:
 		return terminal.Usagef("--gpu: %s is a native program, but only WebAssembly programs can use a GPU; omit the flag", c.Program)
 	case need > limit:

@@ -72,7 +72,7 @@ func (c *taskRunCommand) show(a *app, p program, q *sandbox.Request, o sandbox.O
 			r.Stderr = string(o.Contents[i])
 		}
 	}
-	if task.IsImage(p.Meter) {
+	if task.IsImage(q.Meter) {
 		r.Advice = trial.ImageAdvice(&o, r.Stderr, p.environment != nil)
 	} else if p.job != nil && o.Exit != 0 {
 		if advice := p.job.ImportAdvice(a.Context, r.Stderr); advice != "" {

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"cmp"
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,13 +21,10 @@ import (
 type RetryCommand struct {
 	Job  string `arg:"" help:"The job's ID or name."`
 	File string `arg:"" optional:"" help:"A new build of the program, or the updated job file."`
-	Lost bool   `help:"Retry only the calls whose packed task ended early, and the tasks that left links." rare:""`
+	Lost bool   `help:"Retry only the calls whose packed task ended early." rare:""`
 	cli.ScriptFlags
 	continueFlags
 }
-
-const linksFail = "a link among the outputs fails a task until the cluster and its volunteers are upgraded from release 0.3.0; " +
-	"have the program remove its links, or use sheaf job run"
 
 func (c *RetryCommand) Run(a *app, watch WatchFunc) error {
 	if (len(c.Package) > 0 || c.Runtime != "") && !cpython.IsScript(c.File) {
@@ -53,21 +49,6 @@ func (c *RetryCommand) Run(a *app, watch WatchFunc) error {
 		if err != nil {
 			return err
 		}
-		if c.File == "" && table.LeftLinks(rows) {
-			next, err := plan.LeavingOutLinks(s.Blobs(a.Context))
-			if err != nil {
-				return err
-			}
-			switch reach := s.Reach(a.Context, sw.first.Project, &next.Spec); {
-			case s.Remote.Contact().View.Samples && (reach == nil || !reach.TooFew() || reach.Unable.Client == 0):
-				a.Say("Links among the outputs will be left out.")
-				plan = next
-			case c.Lost && !job.Spec.Packed():
-				return errors.New(linksFail)
-			default:
-				a.Warn(linksFail)
-			}
-		}
 		plans = append(plans, plan.Retry(rows)...)
 		certain = certain || slices.ContainsFunc(rows, func(r table.Row) bool { return r.Exit != 0 && r.Exit != task.ExitFailed && !r.Lost })
 		if slices.ContainsFunc(rows, isWaiting) {
@@ -91,7 +72,7 @@ func (c *RetryCommand) plan(a *app, s *cli.Session, old *task.JobSpec) (*publish
 		return c.planFile(a, s, c.File, old)
 	}
 	words, module := software.ScriptCommand(old.Args, old.Image != nil)
-	if old.Image != nil && (old.Lock() == nil || words == 0) || image.Is(c.File) {
+	if old.Image != nil && !software.RunsExecutable(old.Args) && (old.Lock() == nil || words == 0) || image.Is(c.File) {
 		return nil, terminal.Usagef("an image needs a command; specify a job file that has both")
 	}
 	if (words > 0) != (software.Interpreter(c.File) != "") {

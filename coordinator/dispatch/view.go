@@ -49,7 +49,7 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 		Replicate: int(spec.CheckOf(st.Level).Replicate), AnyClass: spec.AnyClass(st.Level), Pinned: v.Work.Pinned(id), Pool: v.Work.Pool(id),
 		Meter: needs.Meter, Stdin: needs.Stdin, Memory: needs.Memory - scratch, Scratch: scratch, App: needs.App, Cores: needs.Cores, Regions: spec.Regions, Private: spec.Private,
 		Long: limits.Wall > task.Millis(v.Cluster().Policy.Lent)*60_000, Wall: limits.Wall, Reduces: st.Level > 0,
-		Disk: needs.Disk, Setup: needs.Setup, Image3: needs.Image3, Sites: spec.Check.TrustedSites,
+		Disk: needs.Disk, Setup: needs.Setup, Image3: needs.Image3, Strict: needs.Strict, Sites: spec.Check.TrustedSites,
 		Used: used, Results: results, Further: further, Asked: j.Submitted, Due: due,
 	}
 }

@@ -59,7 +59,7 @@ func (f *Fleet) sift(v *protocol.ReachView, offers []*offer, project string, nee
 			v.Unable.CPU++
 		case needs.App != "" && o.cores == 0: // most likely a BOINC client
 			v.Unable.Consent++
-		case o.outdated || o.meter < client || needs.Cores > 0 && o.cores == 0:
+		case o.outdated || o.meter < client || needs.Cores > 0 && o.cores == 0 || needs.Strict && !o.strict:
 			v.Unable.Client++
 		case o.memory != 0 && o.memory < needs.Memory:
 			v.Unable.Memory++

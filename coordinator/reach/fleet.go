@@ -64,6 +64,7 @@ type traits struct {
 	meter     uint16
 	allowAll  bool
 	outdated  bool
+	strict    bool // its client knows task.Image.Strict
 }
 
 // NewFleet returns a fleet with no machines.
@@ -103,7 +104,7 @@ func (f *Fleet) Note(h *schedule.Host, outdated bool) {
 	}
 	t := traits{
 		class: h.Class, country: h.Region.Country(), memory: h.Memory, imageRoom: h.ImageRoom,
-		voter: h.Voter(true), meter: h.Meter, allowAll: h.AllowAll, outdated: outdated,
+		voter: h.Voter(true), meter: h.Meter, allowAll: h.AllowAll, outdated: outdated, strict: h.Strict,
 	}
 	if h.Widest > 0 {
 		t.cores = max(h.Cores, 1)

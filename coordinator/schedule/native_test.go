@@ -156,6 +156,17 @@ func TestImage3NeedsNewClients(t *testing.T) {
 	}
 }
 
+func TestStrictImagesNeedClientsThatKnowThem(t *testing.T) {
+	for knows, want := range map[bool]task.Reason{false: task.ReasonOutdated, true: task.ReasonNone} {
+		c, j, host := natives(1)
+		h := host(1, "amd64-v3")
+		j.Meter, j.Strict, h.Meter, h.Strict = task.MeterImage2AMD64, true, task.ImageSupport, knows
+		if picks, why := For(c, NewOverlay(), h, 1, c.rnd.Uint64N); why != want {
+			t.Errorf("known: %t; got %v because %q, want %q", knows, picks, why, want)
+		}
+	}
+}
+
 func TestWideTasksCountAsTheirCores(t *testing.T) {
 	for _, want := range []struct {
 		widest, picks int

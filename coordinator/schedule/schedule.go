@@ -293,7 +293,7 @@ func (c *contact) unable(j *job) task.Reason {
 		}
 	case j.Memory+j.Scratch > c.memory:
 		return task.ReasonMemory
-	case j.clientNeeded() > c.host.Meter, j.Cores > 0 && c.host.Widest == 0:
+	case j.clientNeeded() > c.host.Meter, j.Cores > 0 && c.host.Widest == 0, j.Strict && !c.host.Strict:
 		return task.ReasonOutdated
 	case j.Cores > c.host.Widest:
 		return task.ReasonCores

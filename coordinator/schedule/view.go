@@ -81,6 +81,7 @@ type JobFacts struct {
 	Stdin     bool   // its tasks have a standard input
 	Setup     bool   // its tasks have a task.Setup
 	Image3    bool   // its program is an image of version 3
+	Strict    bool   // its program is an image with task.Image.Strict
 	Sites     bool   // each machine of a trusted site has a vote
 	Stage     task.StageID
 	Count     uint64     // tasks of the stage, as far as they may be handed out by now
@@ -144,6 +145,7 @@ type Host struct {
 	Meter       uint16                // the newest version that its client knows; 0: the first
 	MatrixSpeed uint32                // as it says itself, in GOP/s
 	ImageRoom   uint64                // bytes of its disk that an image may take
+	Strict      bool                  // its client knows task.Image.Strict
 }
 
 // Voter returns who the host votes as, in jobs that do or do not ask for trusted sites.

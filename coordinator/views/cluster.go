@@ -22,7 +22,7 @@ func (s *Reader) ClusterView() protocol.ClusterView {
 		v.Members, v.Jobs, v.NewestMeter = Members(st), JobCounts(st), newestMeter(st)
 		v.Setup = allKnow(st, 3)
 		v.Image2, v.Sites = v.Setup, v.Setup
-		v.Samples = allKnow(st, 4)
+		v.Samples, v.StrictImages = allKnow(st, 4), allKnow(st, 5)
 		v.Logs, v.Private, v.MembersOnly = v.Samples, v.Samples, st.Cluster().MembersOnly
 		agreed := st.Cluster().Partners
 		v.Partners, v.PartnersVersion, v.Closing = len(agreed.Partners), agreed.Version, agreed.Closing

@@ -32,7 +32,7 @@ import (
 )
 
 var testImage2 = sync.OnceValues(func() (*image.Manifest, error) {
-	files, err := imagetest.Tools("sh", "cat", "cp", "flock", "mkdir", "nice", "perl", "rm", "sleep", "stat", "taskset")
+	files, err := imagetest.Tools("sh", "cat", "cp", "flock", "mkdir", "nice", "perl", "rm", "sleep", "stat", "taskset", "timeout")
 	if err := errors.Join(err, os.MkdirAll(sandbox.SharedPath(""), 0o700)); err != nil {
 		return nil, err
 	}

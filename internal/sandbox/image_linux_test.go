@@ -26,7 +26,7 @@ import (
 // testImage has the native guest as app, and this machine's shell with a few tools.
 var testImage = sync.OnceValues(func() (*image.Manifest, error) {
 	guest, err := nativeGuest()
-	files, err2 := imagetest.Tools("sh", "cat", "head", "yes", "ln", "nproc", "id", "sleep", "timeout", "mkfifo")
+	files, err2 := imagetest.Tools("sh", "cat", "head", "yes", "ln", "nproc", "id", "sleep", "timeout", "mkfifo", "rm")
 	if err := errors.Join(err, err2, os.MkdirAll(sandbox.SharedPath(""), 0o700)); err != nil {
 		return nil, err
 	}

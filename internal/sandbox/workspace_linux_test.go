@@ -159,6 +159,17 @@ func TestNativeCheckpoints(t *testing.T) {
 	}
 }
 
+func TestNativeCheckpointsKeepLinksAndDeletions(t *testing.T) {
+	t.Parallel()
+	s := newSavedTask(t, `if test -e progress; then cat latest >result; test -e gone && echo back >result; exit 0; fi
+		echo linked >state; ln -s state latest; rm gone; echo 0.1 >progress; sleep 600`)
+	s.q.Inputs, s.q.Setup.Workspace.Results = append(s.q.Inputs, input("gone", "")), []string{"result"}
+	s.interrupt(0.1, false)
+	if got := outputsOf(t, s.q); got != "out/result=linked" {
+		t.Errorf("got %q; %q", got, s.told)
+	}
+}
+
 func TestNativeCheckpointThatBreaksTheProgramIsNoResult(t *testing.T) {
 	t.Parallel()
 	s := newSavedTask(t, `test -e poison && exit 1; test -e count && echo >poison; `+counting(3))

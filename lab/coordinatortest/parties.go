@@ -254,6 +254,7 @@ func (h *Host) Prepare(want int) (*protocol.Envelope, []protocol.Attempt) {
 	x.Brief = true
 	if len(h.Native) > 0 {
 		x.Meter, x.ImageRoom, x.Widest = task.ImageSupport, h.ImageRoom, h.Widest
+		x.StrictImages = true
 	}
 	var reported []protocol.Attempt
 	for _, a := range h.held {

@@ -241,7 +241,7 @@ func JobsOf(chain *task.Chain) (jobs []*task.JobSpec) {
 // provide adapts jobs to what the cluster supports, creates their project, uploads their files, and publishes their
 // programs. The jobs get the meters that MeterFor chooses.
 func (a *Account) provide(ctx context.Context, project string, blobs *[]publisher.Blob, versions []publisher.Version, needsSetup bool, say sayFunc, jobs ...*task.JobSpec) error {
-	if err := a.fit(ctx, blobs, versions, needsSetup, say, jobs); err != nil {
+	if err := a.fit(ctx, needsSetup, say, jobs); err != nil {
 		return err
 	}
 	if notice := a.ClosingNotice(ctx); notice != "" {

@@ -51,12 +51,12 @@ func (a *Account) requireMeter(ctx context.Context, meter uint16, lacks string) 
 	return fmt.Errorf("the cluster does not support %s; ask its operator to upgrade it, or use sheaf job run", lacks)
 }
 
-// fit handles a cluster that is too old for input columns, names of columns, trusted sites, version 2 of images, or task.Setup. If the jobs can do without
+// fit handles a cluster that is too old for input columns, names of columns, trusted sites, an image's version, or task.Setup. If the jobs can do without
 // these, it changes them to what an older Sheaf would have submitted. Otherwise it refuses them.
-func (a *Account) fit(ctx context.Context, blobs *[]publisher.Blob, versions []publisher.Version, needsSetup bool, say sayFunc, jobs []*task.JobSpec) error {
-	images := slices.ContainsFunc(versions, func(v publisher.Version) bool { return task.IsImage2(v.Meter) })
-	var sites, setup, columns, names, workspace bool
+func (a *Account) fit(ctx context.Context, needsSetup bool, say sayFunc, jobs []*task.JobSpec) error {
+	var images, sites, setup, columns, names, workspace bool
 	for _, job := range jobs {
+		images = images || job.Image != nil
 		sites = sites || job.Check.TrustedSites
 		setup, workspace = setup || job.Setup != nil, workspace || job.Setup.HasWorkspace()
 		columns = columns || len(job.Split.InputColumns()) > 0
@@ -85,14 +85,9 @@ func (a *Account) fit(ctx context.Context, blobs *[]publisher.Blob, versions []p
 	if sites && !cluster.Sites {
 		return errors.New("the cluster does not support trusted sites yet; ask its operator to upgrade it, or submit without --trusted-sites and check.trusted_sites")
 	}
-	for i := range versions {
-		if task.IsImage2(versions[i].Meter) && !cluster.Image2 {
-			manifest, warning, err := versions[i].FitOldCluster(jobs)
-			if err != nil {
-				return err
-			}
-			say("%s", warning)
-			*blobs = append(*blobs, manifest)
+	for _, job := range jobs {
+		if task.IsImage2(job.Meter) && !cluster.Image2 || job.Image != nil && job.Image.Strict && !cluster.StrictImages {
+			return errors.New("the cluster does not support this job's image version yet; ask its operator to upgrade it, or use sheaf job run")
 		}
 	}
 	switch {

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -50,18 +49,13 @@ func TestImagesOnAnOldCluster(t *testing.T) {
 		return p
 	}
 
-	if _, err := a.Submit(t.Context(), plan(", image_version: 2"), 0, t.Logf); err == nil || !strings.Contains(err.Error(), "does not support image version 2") {
-		t.Errorf("got %v, want a refusal", err)
+	for _, version := range []string{"", ", image_version: 1", ", image_version: 2"} {
+		job := plan(version).Spec
+		if err := a.fit(t.Context(), false, t.Logf, []*task.JobSpec{&job}); err == nil || !strings.Contains(err.Error(), "image version") {
+			t.Errorf("%q: got %v, want a refusal", version, err)
+		}
 	}
 	if _, err := a.Submit(t.Context(), plan(", private: yes"), 0, t.Logf); err == nil || !strings.Contains(err.Error(), "too old for private jobs") {
 		t.Errorf("got %v, want a refusal before any upload", err)
-	}
-	got, want, warned := plan(", columns: [a]"), plan(", image_version: 1"), false
-	err = a.fit(t.Context(), &got.Blobs, got.Versions, false, func(string, ...any) { warned = true }, []*task.JobSpec{&got.Spec})
-	if err != nil || !warned || !reflect.DeepEqual(got.Spec, want.Spec) {
-		t.Errorf("got %+v, %v, warned: %t; want %+v with a warning", got.Spec, err, warned, want.Spec)
-	}
-	if got.Versions[0].Program != want.Spec.Program || got.Blobs[len(got.Blobs)-1].Digest != want.Spec.Program {
-		t.Error("the manifest of version 1 would not be published")
 	}
 }

@@ -180,9 +180,6 @@ func (c *Client) addAgain(ctx context.Context, id task.JobID, kinds []Failure) {
 		if e.Advice == "" && e.Level == 0 {
 			e.Advice = publisher.InputAdvice(spec, ".", e.Traceback)
 		}
-		if table.LeftLink(spec, e.Exit) {
-			e.Advice = "If these tasks left a link among their files, get the other files with: sheaf job retry " + id.String()
-		}
 		if spec.Packed() {
 			e.Traceback, e.Stderr = "", "" // they belong to several calls
 			e.Advice = "The task made several calls; sheaf job table shows which of them failed."

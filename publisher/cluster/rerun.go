@@ -54,6 +54,8 @@ func programWords(t *task.Task) (words, args []string) {
 		}
 		inputs = slices.DeleteFunc(inputs, func(in task.InputRange) bool { return isLock(in) || in.Path == args[0] })
 		words[1], args = terminal.ShellWord(args[0])+" --requirements LOCK", args[1:]
+	case software.RunsExecutable(args):
+		words[1], args = "PROGRAM", args[1:]
 	case task.IsImage(t.Meter):
 		words[1], script = "IMAGE.tar", false
 	case script:

@@ -52,29 +52,21 @@ func tryTask(say func(format string, args ...any)) publisher.TryTask {
 }
 
 // retryLost repeats the calls of packed tasks that ended early, in ever smaller tasks, until each call has a result of
-// its own. It also repeats the tasks that left links, except in a chain, whose later steps would not read them.
-// As on a cluster, each repetition is a job that continues j.
+// its own. As on a cluster, each repetition is a job that continues j.
 func (j *Job) retryLost(ctx context.Context, runner sandbox.Runner, cores int, w Watcher) error {
 	if !j.Spec.Continues.IsZero() { // it is a fetched part of a sweep, which has its own retries
 		return nil
 	}
 	for queue := []*Job{j}; len(queue) > 0; queue = queue[1:] {
 		job := queue[0]
-		repeatable := job.Spec.Packed() || job.Spec.Image != nil && j.round.Step == nil
-		if counts := job.Status().View.Levels[0]; !repeatable || counts.Errors+counts.Failed == 0 {
+		if counts := job.Status().View.Levels[0]; !job.Spec.Packed() || counts.Errors+counts.Failed == 0 {
 			continue
 		}
 		rows, err := job.rows(ctx, table.Reader{})
 		if err != nil {
 			return err
 		}
-		next := j.Files.plan
-		if table.LeftLinks(rows) {
-			if next, err = next.LeavingOutLinks(j.Files.Blobs(ctx)); err != nil {
-				return err
-			}
-		}
-		for _, plan := range next.Retry(table.Table{Rows: rows}.Lost()) {
+		for _, plan := range j.Files.plan.Retry(table.Table{Rows: rows}.Lost()) {
 			retry, err := openJob(plan, task.JobID{})
 			if err != nil {
 				return err

@@ -178,6 +178,17 @@ func ScriptCommand(args []string, native bool) (words int, module string) {
 	return 0, ""
 }
 
+// A job's static executables have these paths in the image that is made for them.
+const (
+	ExecutablePath = "/sheaf/app"
+	ReducerPath    = "/sheaf/reduce"
+)
+
+// RunsExecutable reports whether a task's arguments start such an executable.
+func RunsExecutable(args []string) bool {
+	return len(args) > 0 && (args[0] == ExecutablePath || args[0] == ReducerPath)
+}
+
 // Clip shortens a user's text for a message.
 func Clip(s string) string { return quantity.Clip(s, 80) }
 

@@ -73,10 +73,7 @@ type Image struct {
 	Layers   []Layer
 	Warnings []string
 
-	// The remaining fields are set only for an image that the job names.
-	Args     []string // the tasks' whole command
-	Gain     string   // what image version 2 lets tasks do, if Sheaf chose that version
-	Fallback *Image   // the manifest and meter for version 1, if the job can work with that too
+	Args []string // the tasks' whole command; set only for an image that the job names
 }
 
 // Layer is one blob of an image.

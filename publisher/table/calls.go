@@ -28,9 +28,7 @@ func OfTask(rows []Row, i uint64) []Row {
 // ReadTask is like ReadOutputs, for all the rows that OfTask returns.
 func (r Reader) ReadTask(rows []Row, result Result, files task.OutputList, open func(file int) (io.Reader, error)) error {
 	if !rows[0].Spec.Packed() {
-		err := r.ReadOutputs(&rows[0], result, files, open)
-		rows[0].Lost = LeftLink(rows[0].Spec, rows[0].Exit)
-		return err
+		return r.ReadOutputs(&rows[0], result, files, open)
 	}
 	return withStreams(result, files, open, func(result Result) error {
 		stdout, err := io.ReadAll(cmp.Or(result.Stdout, io.MultiReader()))
@@ -78,14 +76,14 @@ func cutCall(stream *[]byte, row uint64) (output []byte, exit task.Exit, found b
 // have one row for each row of the same split.
 func (t Table) Replace(rows []Row) {
 	for _, r := range rows {
-		if r.State != Waiting && t.Rows[r.Point()].Lost {
+		if r.State != Waiting && (t.Rows[r.Point()].Lost || Converted(r.Spec, t.Rows[r.Point()].Spec)) {
 			r.Index = r.Point()
 			t.Rows[r.Index] = r
 		}
 	}
 }
 
-// Lost returns the rows whose task ended early, or left a link.
+// Lost returns the rows whose task ended early.
 func (t Table) Lost() (rows []Row) {
 	for i := range t.Rows {
 		if t.Rows[i].Lost {

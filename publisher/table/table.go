@@ -54,7 +54,7 @@ type Row struct {
 
 	State   State
 	Exit    task.Exit
-	Lost    bool     // it failed only because its packed task ended early, or left a link (see LeftLink)
+	Lost    bool     // it failed only because its packed task ended early
 	Why     string   // the attempts ran out
 	Values  Fields   // what it printed
 	Lines   []Fields // the same for each line, with Reader.Lines

@@ -60,7 +60,7 @@ func changes(others []*task.JobSpec, spec *task.JobSpec) string {
 	if spec.Lock() != nil {
 		program = "the installed packages"
 	}
-	add(program, func(s *task.JobSpec) bool { return s.Program != spec.Program && !Converted(s, spec) })
+	add(program, func(s *task.JobSpec) bool { return s.Program != spec.Program })
 	add("the arguments", func(s *task.JobSpec) bool { return !slices.Equal(s.Args, spec.Args) })
 	add("the standard input", func(s *task.JobSpec) bool { return s.Stdin != spec.Stdin })
 	add("the environment variables", func(s *task.JobSpec) bool { return !slices.Equal(s.Setup.OrZero().Env, spec.Setup.OrZero().Env) })

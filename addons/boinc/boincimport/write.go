@@ -38,7 +38,7 @@ func (m *Import) Write(dir string) (string, error) {
 	for _, j := range m.jobs {
 		t = append(t, []string{j.name})
 	}
-	job := fmt.Appendf(nil, "# Imported from BOINC.\nname: %q\napp: %q\nimage: %s\nimage_version: 3\n", m.App, m.Handle(), imageName)
+	job := fmt.Appendf(nil, "# Imported from BOINC.\nname: %q\napp: %q\nimage: %s\n", m.App, m.Handle(), imageName)
 	job = m.appendChecks(m.appendFiles(m.appendCommand(job, t), t, dir))
 	var rows bytes.Buffer
 	_ = csv.NewWriter(&rows).WriteAll(t) // memory takes everything

@@ -17,6 +17,7 @@ func FuzzRestore(f *testing.F) {
 		{Name: "../outside/kept"},
 		{Name: "link/kept"},
 		{Name: "link"},
+		{Name: "link/kept", Typeflag: typeDeleted},
 		{Name: "other", Typeflag: tar.TypeSymlink, Linkname: "../outside"},
 	} {
 		b := bytes.NewBuffer(make([]byte, 8))

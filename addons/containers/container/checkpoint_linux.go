@@ -3,6 +3,7 @@ package container
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -20,8 +21,12 @@ import (
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
-// A checkpoint is the CPU time so far, as eight bytes of nanoseconds, followed by a tar archive of the directories and
-// regular files under /out. Unchanged copies of inputs and of the image's files are left out.
+// A checkpoint is the CPU time so far, as eight bytes of nanoseconds, followed by a tar archive of the directories,
+// regular files and symbolic links under /out. Unchanged copies of inputs and of the image's files are left out, and
+// those that the program has deleted come first, as entries of typeDeleted.
+
+// typeDeleted is also what overlayfs leaves in place of a deleted file.
+const typeDeleted = tar.TypeChar
 
 // maxSavedDepth bounds the time that a save takes, which grows with each file's depth.
 const maxSavedDepth = 32
@@ -41,10 +46,26 @@ func (c *Container) save(paused bool, work uint64) {
 	})
 }
 
+func (c *Container) packDeleted(archive *tar.Writer) error {
+	for name := range c.work {
+		name = path.Join(path.Base(image.WorkFolder), name)
+		if _, err := c.out.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err := archive.WriteHeader(&tar.Header{Typeflag: typeDeleted, Name: name}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (c *Container) pack(archive *tar.Writer) error {
+	if err := c.packDeleted(archive); err != nil {
+		return err
+	}
 	room, _ := c.outRoom()
 	err := fs.WalkDir(c.out.FS(), ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || name == "." || !d.IsDir() && !d.Type().IsRegular() {
+		if err != nil || name == "." || d.Type()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 {
 			return err
 		}
 		if strings.Count(name, "/") > maxSavedDepth {
@@ -59,8 +80,12 @@ func (c *Container) pack(archive *tar.Writer) error {
 			return err
 		}
 		h := &tar.Header{Typeflag: tar.TypeDir, Name: name, Mode: int64(info.Mode().Perm()), ModTime: info.ModTime(), Format: tar.FormatPAX}
-		if d.IsDir() {
-			return archive.WriteHeader(h)
+		if d.Type() == fs.ModeSymlink {
+			h.Typeflag = tar.TypeSymlink
+			h.Linkname, err = c.out.Readlink(name)
+		}
+		if !d.Type().IsRegular() {
+			return cmp.Or(err, archive.WriteHeader(h))
 		}
 		if uint64(info.Size()) > room { // sparse files and hard links would not fit when they are unpacked
 			return fmt.Errorf("with %.80q (%s), the files are larger than the working directory; raise limits.scratch", name, quantity.BytesText(info.Size()))
@@ -106,9 +131,6 @@ func restore(out *os.Root, checkpoint io.Reader) (work uint64, err error) {
 }
 
 func restoreEntry(out *os.Root, h *tar.Header, content io.Reader) error {
-	if h.Typeflag != tar.TypeDir && h.Typeflag != tar.TypeReg {
-		return fmt.Errorf("%.80q is neither a file nor a directory", h.Name)
-	}
 	if old, err := out.Lstat(h.Name); err == nil && old.IsDir() && h.Typeflag == tar.TypeDir {
 		return nil
 	}
@@ -116,15 +138,22 @@ func restoreEntry(out *os.Root, h *tar.Header, content io.Reader) error {
 		return err
 	}
 	mode := fs.FileMode(h.Mode).Perm()
-	if h.Typeflag == tar.TypeDir {
+	switch h.Typeflag {
+	case typeDeleted:
+		return nil
+	case tar.TypeDir:
 		return out.Mkdir(h.Name, mode)
+	case tar.TypeSymlink:
+		return out.Symlink(h.Linkname, h.Name)
+	case tar.TypeReg:
+		f, err := out.OpenFile(h.Name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(f, content)
+		return errors.Join(err, f.Close(), out.Chtimes(h.Name, time.Time{}, h.ModTime))
 	}
-	f, err := out.OpenFile(h.Name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(f, content)
-	return errors.Join(err, f.Close(), out.Chtimes(h.Name, time.Time{}, h.ModTime))
+	return fmt.Errorf("%.80q has the unknown type %q", h.Name, h.Typeflag)
 }
 
 // report tells the parent how far the program is.

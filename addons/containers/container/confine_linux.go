@@ -39,7 +39,7 @@ func (l *launcher) confine() error {
 	}
 	files, filter := programFiles, filters.Executable(l.path)
 	if l.dir != "" {
-		files, filter = imageFiles, filters.Image()
+		files, filter = imageFiles, filters.Image(l.strict)
 		if err := l.enterImage(); err != nil {
 			return err
 		}
@@ -54,11 +54,11 @@ func (l *launcher) confine() error {
 		return err
 	}
 	if task.IsImage2(l.meter) {
-		err := divertLocks()
+		err := divertLocks(l.strict)
 		if err != nil && os.Getenv(kernelLocksVariable) == "" {
 			return fmt.Errorf("setting up file locks: %w", err)
 		}
-		filter, l.Diverted = filters.Image2(), err == nil
+		filter, l.Diverted = filters.Image2(l.strict), err == nil
 	}
 	if err := takeStderr(); err != nil {
 		return fmt.Errorf("redirecting standard error: %w", err)

@@ -56,6 +56,7 @@ type launcher struct {
 	meter     uint16
 	cores     int
 	workspace bool
+	strict    bool   // see image.Manifest.IsStrict
 	dir       string // the working directory of an image's command; empty for an executable
 	hint      string // the likely reason if that command cannot be executed
 }
@@ -70,6 +71,7 @@ func newLauncher() (*launcher, error) {
 	}
 	l := &launcher{memory: unix.Rlimit{Cur: memory, Max: memory}, fileSize: fileSize, meter: uint16(meter), dir: os.Getenv(dirVariable)}
 	l.cores, l.workspace = max(cores, 1), cores > 0
+	l.strict = os.Getenv(strictVariable) == "true"
 	if l.arguments, err = syscall.SlicePtrFromStrings(listOf(argumentVariable)); err != nil {
 		return nil, err
 	}

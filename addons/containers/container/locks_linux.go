@@ -11,19 +11,20 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/sheafgrid/sheaf/addons/containers/filters"
+	"github.com/sheafgrid/sheaf/addons/containers/groups"
 	"github.com/sheafgrid/sheaf/addons/containers/locks"
 )
 
 // listenerSocket is the launcher's descriptor for sending its seccomp listener to the supervisor.
 const listenerSocket = 5
 
-// divertLocks makes the supervisor answer the launcher's requests for file locks.
-func divertLocks() error {
+// divertLocks makes the supervisor answer the launcher's requests for file locks, and optionally for process groups.
+func divertLocks(andGroups bool) error {
 	defer unix.Close(listenerSocket)
 	if err := locks.CheckSystem(listenerSocket); err != nil {
 		return err
 	}
-	listener, err := filters.DivertLocks()
+	listener, err := filters.Divert(andGroups)
 	if errors.Is(err, unix.EBUSY) {
 		return errors.New("another program already intercepts Sheaf's system calls; in WSL, set networkingMode=nat in .wslconfig, " +
 			"and in a container, turn off system call interception")
@@ -70,7 +71,11 @@ func (c *Container) lockServer() (*locks.Server, error) {
 		}
 		private = append(private, info.Dev)
 	}
-	return locks.NewServer(filters.Listener(fds[0]), c.processes, private), nil
+	listener := filters.Listener(fds[0])
+	server := locks.NewServer(listener, c.processes, private)
+	server.Strict = c.image.IsStrict()
+	server.Other = groups.Server{Listener: listener, Processes: c.processes, List: func() []int { return c.pids(".") }}.Serve
+	return server, nil
 }
 
 // serveLocks answers requests until the task ends.

@@ -39,7 +39,7 @@ func (c *Container) collect(r *child.Result) error {
 	case len(c.special) > 0 && !c.image.IsVersion3():
 		r.Outputs = slices.DeleteFunc(r.Outputs, func(f task.OutputFile) bool { return c.paths[f.Name] == "" }) // the streams
 		err = fmt.Errorf("%.80q is a link, a pipe or a socket, but outputs must be regular files; "+
-			"create it in /tmp instead, or set image_version: 3 in the job file to leave it out", c.special[0])
+			"create it in /tmp instead, or use the default image version, which leaves it out", c.special[0])
 	case errors.Is(err, task.ErrBadOutput):
 	case err == nil && tooMuch:
 		r.Exit = task.ExitOutputLimit

@@ -28,6 +28,7 @@ const (
 	coresVariable       = "SHEAF_CORES" // 0 for a task without a workspace
 	fileSizeVariable    = "SHEAF_FILE_SIZE"
 	dirVariable         = "SHEAF_FOLDER" // the working directory of an image's command; empty for an executable
+	strictVariable      = "SHEAF_STRICT"
 	argumentVariable    = "SHEAF_ARGUMENT"
 	environmentVariable = "SHEAF_ENVIRONMENT"
 )
@@ -147,6 +148,7 @@ func (c *Container) launcherCommand(status *os.File) (cmd *exec.Cmd, err error) 
 	cmd.Env = slices.Concat([]string{
 		child.StageVariable + "=" + child.StageLauncher, dirVariable + "=" + dir, fmt.Sprint(meterVariable, "=", c.Meter),
 		fmt.Sprint(memoryVariable, "=", c.Limits.Memory), fmt.Sprint(fileSizeVariable, "=", fileSize), fmt.Sprint(coresVariable, "=", cores),
+		fmt.Sprint(strictVariable, "=", c.image.IsStrict()),
 	}, numbered(argumentVariable, arguments), numbered(environmentVariable, c.variables()))
 	return cmd, nil
 }

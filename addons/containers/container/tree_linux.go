@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/addons/containers/locks"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -49,6 +50,10 @@ func (t *tree) watch() (child.Result, error) {
 			left := t.killAll()
 			if !begun {
 				return child.Result{}, child.ErrNotStarted
+			}
+			if errors.Is(exceeded, locks.ErrShared) { // it would be the same on every machine
+				_, err := fmt.Fprintln(t.stderr, "sheaf:", locks.ErrShared)
+				return child.Result{Exit: task.ExitUnreachable, Work: min(uint64(t.worked), t.Limits.Work)}, err
 			}
 			if exceeded != nil {
 				return child.Result{}, exceeded
@@ -136,8 +141,8 @@ func (t *tree) members() (list []member) {
 }
 
 // pids returns the IDs of the processes or threads in a directory of /proc.
-func (t *tree) pids(dir string) (list []int) {
-	d, err := t.processes.Open(dir)
+func (c *Container) pids(dir string) (list []int) {
+	d, err := c.processes.Open(dir)
 	if err != nil {
 		return nil // the process has just exited
 	}

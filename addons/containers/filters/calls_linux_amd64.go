@@ -12,3 +12,6 @@ var legacyCalls = []uintptr{
 
 // legacyImageCalls are the legacy calls that only an image's programs may make.
 var legacyImageCalls = []uintptr{unix.SYS_FORK, unix.SYS_VFORK, unix.SYS_SYMLINK, unix.SYS_LINK, unix.SYS_CHOWN, unix.SYS_LCHOWN}
+
+// legacyGroupCalls are the legacy calls that concern process groups.
+var legacyGroupCalls = []uintptr{unix.SYS_GETPGRP}

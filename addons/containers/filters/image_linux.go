@@ -8,12 +8,37 @@ import (
 
 // Image returns the filter for the programs of a container image. It allows the calls of a native program, and those
 // that programs need to start each other and communicate.
-func Image() seccomp.Filter { return image(seccomp.New()) }
+//
+// If strict is set, it refuses locks and groups instead of pretending to provide them. Shared locks are safe to grant,
+// because nobody can hold an exclusive one.
+func Image(strict bool) seccomp.Filter {
+	f := seccomp.New()
+	if strict {
+		f.When(seccomp.Fail(unix.ENOLCK), unix.SYS_FLOCK, seccomp.Arg(1, unix.LOCK_EX, unix.LOCK_EX))
+		f.WhenArgIs(seccomp.Fail(unix.ENOLCK), unix.SYS_FCNTL, 1, unix.F_SETLK, unix.F_SETLKW, unix.F_OFD_SETLK, unix.F_OFD_SETLKW)
+		strictCalls(&f, seccomp.Fail(unix.EPERM))
+	}
+	return image(f)
+}
 
-// Image2 is Image for version 2. Unless DivertLocks has succeeded, programs get the kernel's file locks.
-func Image2() seccomp.Filter {
+// strictCalls replaces the rules that only pretend to change groups, signal them, or set a socket's timeouts.
+func strictCalls(f *seccomp.Filter, groups seccomp.Action) {
+	f.DenySIGCONT(unix.SYS_KILL)
+	f.Always(groups, unix.SYS_SETSID, unix.SYS_SETPGID)
+	f.WhenArgIs(groups, unix.SYS_KILL, 0, 0)
+	for _, option := range []uint32{unix.SO_RCVTIMEO, unix.SO_SNDTIMEO, unix.SO_RCVLOWAT} {
+		f.When(allow, unix.SYS_SETSOCKOPT, seccomp.Arg(1, seccomp.AllBits, unix.SOL_SOCKET), seccomp.Arg(2, seccomp.AllBits, option))
+	}
+}
+
+// Image2 is Image for version 2, or if strict is set, for version 4. Unless Divert has succeeded, programs get the
+// kernel's file locks, and in version 4 its process groups.
+func Image2(strict bool) seccomp.Filter {
 	f := seccomp.New()
 	fileLocks(&f, allow) // the kernel takes the stricter action of the two filters
+	if strict {
+		strictCalls(&f, allow)
+	}
 	// These would be visible to other tasks through the image's files. Programs fall back to the diverted calls.
 	f.WhenArgIs(seccomp.Fail(unix.EINVAL), unix.SYS_FCNTL, 1, unix.F_OFD_GETLK, unix.F_OFD_SETLK, unix.F_OFD_SETLKW)
 	// Threads must share their descriptors, so that the limit on processes bounds the kernel's memory for open files.

@@ -1,8 +1,13 @@
 package filters
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"io"
+	"os"
+	"strconv"
+	"strings"
 	"time"
 	"unsafe"
 
@@ -25,11 +30,37 @@ type Call struct {
 	Args   [6]uint64
 }
 
-// DivertLocks sends requests for file locks by this thread and its descendants to a new listener. It fails with EBUSY
-// if the process already has a listener, as it does under some container managers.
-func DivertLocks() (Listener, error) {
+// IsLock reports whether the call concerns a file lock, rather than a process group.
+func (c *Call) IsLock() bool { return c.Number == unix.SYS_FLOCK || c.Number == unix.SYS_FCNTL }
+
+// Status returns a field of the calling thread's status file in processes, or "" if the thread is hidden or gone.
+func (c *Call) Status(processes *os.Root, field string) string {
+	status, _ := processes.ReadFile(fmt.Sprint(c.Thread, "/status"))
+	_, rest, _ := strings.Cut(string(status), "\n"+field+":\t")
+	value, _, _ := strings.Cut(rest, "\n")
+	return value
+}
+
+// Process returns the ID of the calling process, or failing that, of the thread.
+func (c *Call) Process(processes *os.Root) int {
+	pid, _ := strconv.Atoi(c.Status(processes, "Tgid"))
+	return cmp.Or(pid, int(c.Thread))
+}
+
+// Divert sends the requests of this thread and its descendants for file locks to a new listener, and if groups is set,
+// also their calls that concern process groups. It fails with EBUSY if the process already has a listener, as it does
+// under some container managers.
+func Divert(groups bool) (Listener, error) {
 	f := seccomp.New()
 	fileLocks(&f, seccomp.Notify)
+	if groups {
+		const negative = 1 << 31
+		f.Always(seccomp.Notify, unix.SYS_SETSID, unix.SYS_SETPGID, unix.SYS_GETSID, unix.SYS_GETPGID)
+		f.Always(seccomp.Notify, legacyGroupCalls...)
+		f.WhenArgIs(allow, unix.SYS_KILL, 0, seccomp.AllBits) // -1 is all processes, and not a group
+		f.WhenArgIs(seccomp.Notify, unix.SYS_KILL, 0, 0)
+		f.When(seccomp.Notify, unix.SYS_KILL, seccomp.Arg(0, negative, negative))
+	}
 	f = f.Otherwise(allow)
 	filter := unix.SockFprog{Len: uint16(len(f)), Filter: &f[0]}
 	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER,
@@ -68,16 +99,16 @@ func (l Listener) IsPending(c *Call) bool {
 	return !errors.Is(l.control(unix.SECCOMP_IOCTL_NOTIF_ID_VALID, unsafe.Pointer(&c.id)), unix.ENOENT)
 }
 
-// Answer ends a call, if it is still pending. The result must be nil or a unix.Errno.
-func (l Listener) Answer(c *Call, result error) {
-	errno, _ := errors.AsType[unix.Errno](result)
+// Return ends a call with a value, or with an error, which must be a unix.Errno. It reports whether the call was still pending.
+func (l Listener) Return(c *Call, value int, err error) bool {
+	errno, _ := errors.AsType[unix.Errno](err)
 	response := struct { // struct seccomp_notif_resp
 		id    uint64
-		_     int64
+		value int64
 		errno int32
 		_     uint32
-	}{id: c.id, errno: -int32(errno)}
-	_ = l.control(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&response))
+	}{id: c.id, value: int64(value), errno: -int32(errno)}
+	return l.control(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&response)) == nil
 }
 
 func (l Listener) control(request uintptr, argument unsafe.Pointer) error {

@@ -29,7 +29,8 @@ func Executable(path *byte) seccomp.Filter {
 func Supervisor(program int, image, servesLocks bool) seccomp.Filter {
 	f := seccomp.New()
 	if servesLocks { // these calls can name only processes in the namespace
-		f.Always(allow, unix.SYS_PIDFD_OPEN, unix.SYS_PIDFD_GETFD, unix.SYS_PROCESS_VM_READV, unix.SYS_PROCESS_VM_WRITEV, unix.SYS_FLOCK)
+		f.Always(allow, unix.SYS_PIDFD_OPEN, unix.SYS_PIDFD_GETFD, unix.SYS_PROCESS_VM_READV, unix.SYS_PROCESS_VM_WRITEV, unix.SYS_FLOCK, unix.SYS_KILL)
+		f.WhenArgIs(allow, unix.SYS_PRLIMIT64, 1, unix.RLIMIT_LOCKS) // see package groups
 		f.WhenArgIs(allow, unix.SYS_IOCTL, 1, unix.SECCOMP_IOCTL_NOTIF_RECV, unix.SECCOMP_IOCTL_NOTIF_SEND, unix.SECCOMP_IOCTL_NOTIF_ID_VALID)
 		f.When(allow, unix.SYS_FCNTL, seccomp.Arg(1, seccomp.AllBits, unix.F_SETSIG), seccomp.Arg(2, seccomp.AllBits, uint32(unix.SIGIO)))
 	}

@@ -13,14 +13,14 @@ var walls = []struct{ complaint, advice string }{
 		`/dev/\S+.*no such file|no such file.*/dev/|no cuda|nvidia driver`,
 		"Tasks have no GPU, and no devices except /dev/null, /dev/zero and /dev/urandom. Configure the command to use the CPU.",
 	},
+	{`no locks available`, "Image version 1 has no file locks, and later versions allow 1,024 at a time. Remove image_version from the job file, or take fewer locks."},
 	{
 		`operation not permitted|chang(e|ing) ownership|\bsu(do)?: |unable to lock directory|superuser|(be|as|you|need|needs|requires?) root\b`,
 		"Tasks run as the user nobody and cannot become root. Run any steps that need root when you build the image.",
 	},
 	{
 		`read-only file system`,
-		"The image and the inputs are read-only. Write results to /out, and scratch files to /tmp. " +
-			"A job with its own image can set image_version: 2 to get a writable working directory.",
+		"The image and /in are read-only. Write results to the working directory or /out, and scratch files to /tmp.",
 	},
 	{
 		`can(not|'t) fork|fork: (retry|resource)|can't start new thread`,

@@ -45,7 +45,7 @@ func Is(file string) bool {
 		return false
 	}
 	name := strings.ToLower(filepath.Base(file))
-	return string(b[at:]) == magic || strings.HasSuffix(name, ".tar") || strings.HasSuffix(name, ".tgz") || strings.Contains(name, ".tar.")
+	return string(b[at:]) == magic || isSIF(file) || strings.HasSuffix(name, ".tar") || strings.HasSuffix(name, ".tgz") || strings.Contains(name, ".tar.")
 }
 
 // layout is an archive that is a directory: the prefix of its files' paths, including any final separator.

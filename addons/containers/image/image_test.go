@@ -225,7 +225,7 @@ func TestBadLayersLeaveNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s, err := read(t, c.layer)
 			if err == nil && name == "a link that climbs" { // only version 1 refuses it
-				if _, err := s.Choose(image.Use{Version: 1}); !errors.Is(err, image.ErrImage) {
+				if _, err := s.Under(1); !errors.Is(err, image.ErrImage) {
 					t.Errorf("version 1: got %v, want a refusal", err)
 				}
 			} else if !errors.Is(err, image.ErrImage) || !strings.Contains(err.Error(), c.says) {

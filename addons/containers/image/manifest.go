@@ -39,7 +39,7 @@ const (
 
 // Manifest is an image as its publisher signs it.
 type Manifest struct {
-	// Version selects the rules for unpacking and what a command sees: 1 to 3. Zero means 1. Results are compared between
+	// Version selects the rules for unpacking and what a command sees: 1 to 4. Zero means 1. Results are compared between
 	// releases, so the behaviour of a released version never changes.
 	Version int `json:"-"`
 
@@ -48,6 +48,9 @@ type Manifest struct {
 	Unpacked    int64    `json:"unpacked"`              // bytes that their files take on a disk, at most
 	Environment []string `json:"environment,omitempty"` // NAME=value
 	Folder      string   `json:"folder,omitempty"`      // the image's WORKDIR, if it contains files
+
+	// Strict makes version 1 refuse file locks and process groups, instead of pretending to provide them. New jobs have it.
+	Strict bool `json:"strict,omitempty"`
 
 	// These require version 2.
 	Home   string `json:"home,omitempty"`   // the directory whose contents commands find in $HOME
@@ -60,11 +63,14 @@ type Layer = imagedir.Layer
 // manifestHeader is the format of the first line, which holds the version.
 const manifestHeader = "sheaf image %d\n"
 
-// IsVersion2 reports whether the rules of version 2 apply, as they also do in version 3. It returns false for nil.
+// IsVersion2 reports whether the rules of version 2 apply, as they also do in later versions. It returns false for nil.
 func (m *Manifest) IsVersion2() bool { return m != nil && m.Version >= 2 }
 
 // IsVersion3 reports whether links and other special files are left out of the outputs, instead of failing the task.
 func (m *Manifest) IsVersion3() bool { return m != nil && m.Version >= 3 }
+
+// IsStrict reports whether file locks and process groups either work or fail, and threads wait passively.
+func (m *Manifest) IsStrict() bool { return m != nil && (m.Strict || m.Version >= 4) }
 
 // Encode is the manifest's one canonical form.
 func (m *Manifest) Encode() []byte {
@@ -78,7 +84,7 @@ func Decode(b []byte) (*Manifest, error) {
 		return nil, refuse("has a manifest of %d bytes, but the limit is %d bytes; use fewer environment variables", len(b), maxManifest)
 	}
 	m := &Manifest{}
-	for _, version := range []int{2, 3} {
+	for _, version := range []int{2, 3, 4} {
 		if bytes.HasPrefix(b, fmt.Appendf(nil, manifestHeader, version)) {
 			m.Version = version
 		}
@@ -104,7 +110,7 @@ func Meter(b []byte) (uint16, error) {
 
 func (m *Manifest) check() error {
 	switch {
-	case m.Unpacked < 1, !m.IsVersion2() && (m.Pinned || m.Home != ""):
+	case m.Unpacked < 1, m.IsVersion2() && m.Strict, !m.IsVersion2() && (m.Pinned || m.Home != ""):
 		return refuse("has no manifest that this version of Sheaf can read")
 	case m.Pinned && m.Arch != "amd64":
 		return refuse("is for %.40s, but only images for amd64 can be pinned", m.Arch)
@@ -155,7 +161,7 @@ func (m *Manifest) Meter() uint16 {
 // Needs is what a job that runs in the image says of it. Layers are unpacked one at a time, so the disk must have room
 // for the largest beside the files.
 func (m *Manifest) Needs() *task.Image {
-	needs := &task.Image{Version3: m.IsVersion3()}
+	needs := &task.Image{Version3: m.Version == 3, Strict: m.IsStrict()}
 	for _, l := range m.Layers {
 		needs.Layers = append(needs.Layers, task.Input{Blob: l.Blob, Size: l.Size})
 		needs.Disk = max(needs.Disk, m.Unpacked+l.Size)
@@ -199,6 +205,9 @@ func (m *Manifest) Variables(more ...string) (list []string) {
 	defaults, home := usualVariables, "/tmp"
 	if m.IsVersion2() {
 		defaults = append(slices.Clip(defaults), "PYTHONDONTWRITEBYTECODE=1") // bytecode would use up the room for outputs
+	}
+	if m.IsStrict() { // on a busy machine, a spinning thread takes the time of the one that it waits for
+		defaults = append(slices.Clip(defaults), "OMP_WAIT_POLICY=passive", "OPENBLAS_THREAD_TIMEOUT=4")
 	}
 	if m.Home != "" {
 		home = HomeFolder

@@ -22,7 +22,7 @@ import (
 )
 
 // Saved is an image on its publisher's disk, read from end to end and found fit. Its manifest has the lowest
-// version that can unpack it; see Choose.
+// version that can unpack it; see Under.
 type Saved struct {
 	Manifest
 	Count int // of its files
@@ -56,7 +56,6 @@ func Read(ctx context.Context, file string, tell func(read, all int64)) (*Saved,
 		s.tree = &tree{findings: found}
 	} else {
 		s.tree, _ = newTree(nowhere{}, task.MaxImage, true) // its first folders fit
-		s.tree.workDir = path.Join("/", c.config.Config.WorkingDir)[1:]
 		read := int64(0)
 		for i := range c.layers {
 			if err := s.readLayer(ctx, i, func(b []byte) { read += int64(len(b)); tell(read, all) }); err != nil {
@@ -84,6 +83,8 @@ func open(ctx context.Context, file string) (from archive, c *contents, err erro
 		return from, c, err
 	case !info.Mode().IsRegular():
 		return nil, nil, errNoImage
+	case isSIF(file):
+		return nil, nil, errSIF
 	case info.Size() > maxPlain:
 		return nil, nil, tooLarge(info.Size())
 	}

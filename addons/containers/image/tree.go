@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -37,16 +36,14 @@ type tree struct {
 
 	version2 bool
 	dropped  map[string]*node // by asideName; nil for a device or a pipe
-	workDir  string           // the directory whose files get a Digest, or ""
 }
 
 // node is a file, a folder or a link. A memo keeps the exported fields.
 type node struct {
 	Kind       byte // tar.TypeDir, tar.TypeReg or tar.TypeSymlink
 	Executable bool
-	Machine    uint16       // that the file is a program for, as ELF numbers them; 0: none
-	layer      int          // the last that added it, or something in it
-	Digest     *task.Digest // of a file in the WORKDIR, to compare it with an input
+	Machine    uint16 // that the file is a program for, as ELF numbers them; 0: none
+	layer      int    // the last that added it, or something in it
 	Target     string
 	Children   map[string]*node
 }
@@ -186,16 +183,8 @@ func (t *tree) writeFile(at string, h *tar.Header, content io.Reader) (*node, er
 		keep = maxPasswd
 	}
 	content = io.TeeReader(content, writerFunc(func(b []byte) { head = append(head, b[:min(len(b), keep-len(head))]...) }))
-	var sum *hashing.Hasher
-	if t.workDir != "" && strings.HasPrefix(at, t.workDir+"/") {
-		sum = hashing.New()
-		content = io.TeeReader(content, sum)
-	}
 	err := t.disk.file(at, h, content)
 	n := &node{Kind: tar.TypeReg, Executable: isExecutable(h), Machine: machineOf(head), layer: t.layer}
-	if sum != nil {
-		n.Digest = new(sum.Digest())
-	}
 	if isPasswd {
 		t.Passwd = string(head)
 	}

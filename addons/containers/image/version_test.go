@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -91,34 +92,43 @@ func TestVersion2AcceptsMoreLinks(t *testing.T) {
 	}
 }
 
-func TestInputsChooseTheVersion(t *testing.T) {
-	s := built(t, object{"WorkingDir": "/app"}, it.File("app/fit.sh", "old"))
-	for _, c := range []struct {
-		command, input, content string
-		version2, fallback      bool
-	}{
-		{"sh fit.sh", "fit.sh", "old", false, false},
-		{"sh /in/fit.sh", "fit.sh", "new", false, false},
-		{"sh fit.sh", "data.csv", "", false, false},
-		{"sh ./fit.sh", "fit.sh", "new", true, false},
-		{"cd /in; sh fit.sh", "fit.sh", "new", true, true},
-		{"make", "fit.sh", "new", true, true},
-		{"fit --from=data", "data/a.csv", "", true, true},
-	} {
-		in := image.Input{Path: c.input, Digest: func() task.Digest { return task.Sum([]byte(c.content)) }}
-		got, err := s.Choose(image.Use{Args: []string{c.command}, Inputs: []image.Input{in}})
-		if err != nil || got.IsVersion2() != c.version2 || (got.Fallback != nil) != c.fallback || strings.Contains(got.Gain, c.input) != c.version2 {
-			t.Errorf("%+v: got %+v, %v", c, got, err)
+func TestNewJobsGetStrictImages(t *testing.T) {
+	s := built(t, nil)
+	for asked, want := range map[int]task.Image{0: {Strict: true}, 1: {Strict: true}, 2: {}, 3: {Version3: true}, 4: {Strict: true}} {
+		chosen, err := s.Under(asked)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m, err := image.Decode(chosen.Encode())
+		if err != nil {
+			t.Fatal(err)
+		}
+		passive := slices.Contains(m.Variables(), "OMP_WAIT_POLICY=passive")
+		if got := m.Needs(); m.IsVersion2() != (asked != 1) || got.Strict != want.Strict || got.Version3 != want.Version3 || passive != want.Strict {
+			t.Errorf("version %d: got %+v and the variables %q", asked, got, m.Variables())
 		}
 	}
 }
 
-func TestHomeChoosesTheVersion(t *testing.T) {
+func TestApptainerIsNamed(t *testing.T) {
+	s := built(t, nil, it.File(".singularity.d/env/90-environment.sh", "export STEPS=40"))
+	if err := s.CheckApptainer([]string{"hello"}); !errors.Is(err, image.ErrImage) || !strings.Contains(err.Error(), "/.singularity.d/actions/exec") {
+		t.Errorf("got %v, want a refusal with the remedy", err)
+	}
+	if err := errors.Join(s.CheckApptainer([]string{"/.singularity.d/actions/exec", "hello"}), built(t, nil).CheckApptainer(nil)); err != nil {
+		t.Error(err)
+	}
+	file := it.Save(t, "tide.sif", []byte("#!/usr/bin/env run-singularity\n\x00SIF_MAGIC\x0001"))
+	if _, err := image.Read(t.Context(), file, nil); !image.Is(file) || err == nil || !strings.Contains(err.Error(), "Apptainer image (SIF)") {
+		t.Errorf("got %v, want the file's format", err)
+	}
+}
+
+func TestHomeIsFound(t *testing.T) {
 	for _, c := range []struct {
 		config     object
 		file, want string
 	}{
-		{nil, "root/.cache/pip/x", ""},
 		{nil, "root/.julia/x", "/root"},
 		{object{"User": "1000:100"}, "home/ada/.local/x", "/home/ada"},
 		{object{"User": "ada"}, "root/.julia/x", ""},
@@ -126,7 +136,7 @@ func TestHomeChoosesTheVersion(t *testing.T) {
 		{object{"Env": []string{"HOME=/"}}, "root/.julia/x", ""},
 	} {
 		s := built(t, c.config, it.File(c.file, "x"), it.File("root/.bashrc", "x"), it.Symlink("link", "/opt"), it.File("etc/passwd", "ada:x:1000:100::/home/ada:/bin/sh\n"))
-		if got, _ := s.Choose(image.Use{}); got.Home != c.want || got.IsVersion2() != (c.want != "") {
+		if got, _ := s.Under(0); got.Home != c.want {
 			t.Errorf("%+v: got %+v", c, got.Manifest)
 		}
 	}

@@ -3,6 +3,7 @@
 package imageplan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,9 +16,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Read reads the job's image, chooses its version, and checks that it has the job's commands. digest hashes a local
-// file, and tell is called with the progress of reading.
-func Read(ctx context.Context, j *software.Job, digest func(path string) task.Digest, tell func(read, all int64)) (*software.Image, error) {
+// Read reads the job's image, and checks that it can run the job's commands. tell is called with the progress of reading.
+func Read(ctx context.Context, j *software.Job, tell func(read, all int64)) (*software.Image, error) {
 	path := j.Local(j.Image)
 	saved, err := software.Once(j.Memo, func() (*image.Saved, error) { return image.Read(ctx, path, tell) }, "image", path)
 	if errors.Is(err, image.ErrImage) {
@@ -32,19 +32,25 @@ func Read(ctx context.Context, j *software.Job, digest func(path string) task.Di
 	if len(args) == 0 {
 		return nil, j.Fail("image", "%s has no default command; add a line such as\n  command: [Rscript, fit.R]", software.Clip(j.Image))
 	}
-	choice, err := saved.Choose(useOf(j, args, digest))
+	choice, err := saved.Under(j.ImageVersion)
 	if err != nil {
 		return nil, reject(j, "image_version", err)
+	}
+	if err := saved.CheckApptainer(args); err != nil {
+		return nil, reject(j, "image", err)
 	}
 	if !j.Sets("PATH") { // otherwise, only a task can look the command up
 		inputs := slices.Clone(j.Main.Inputs)
 		for _, path := range j.SplitInputs {
 			inputs = append(inputs, software.Input{Path: path})
 		}
-		err = checkCommand(j, choice.Saved, "command", args[0], inputs)
+		err = checkCommand(j, choice, "command", args[0], inputs)
 	}
 	if err == nil && len(j.Reduce.Command) > 0 {
-		err = checkCommand(j, choice.Saved, "reduce.command", j.Reduce.Command[0], j.Reduce.Inputs)
+		err = cmp.Or(
+			reject(j, "reduce.command", saved.CheckApptainer(j.Reduce.Command)),
+			checkCommand(j, choice, "reduce.command", j.Reduce.Command[0], j.Reduce.Inputs),
+		)
 	}
 	if err != nil {
 		return nil, err
@@ -52,58 +58,29 @@ func Read(ctx context.Context, j *software.Job, digest func(path string) task.Di
 	return describe(j.Image, choice, args), nil
 }
 
-// describe returns the chosen image in the planner's terms.
-func describe(name string, c image.Choice, args []string) *software.Image {
-	out := planned(&c.Manifest)
-	out.Args, out.Gain = args, c.Gain
-	if c.Fallback != nil {
-		out.Fallback = planned(c.Fallback)
+// OfExecutables returns the image for a job whose program is a static executable. See image.OfExecutables.
+func OfExecutables(ctx context.Context, j *software.Job, files map[string][]byte) (*software.Image, error) {
+	saved, err := image.OfExecutables(ctx, files)
+	if err == nil {
+		saved, err = saved.Under(j.ImageVersion)
 	}
+	if err != nil {
+		return nil, err
+	}
+	return describe(j.Main.Name, saved, nil), nil
+}
+
+// describe returns an image in the planner's terms.
+func describe(name string, c *image.Saved, args []string) *software.Image {
+	out := &software.Image{Manifest: c.Encode(), Meter: c.Meter(), Needs: *c.Needs(), Args: args}
 	for i, l := range c.Layers {
 		open := func(ctx context.Context) (io.ReadCloser, error) { return c.Open(ctx, l) }
 		out.Layers = append(out.Layers, software.Layer{Digest: l.Blob, Size: l.Size, What: fmt.Sprintf("layer %d of %s", i+1, name), Open: open})
-	}
-	if c.Gain != "" {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("%s: Using image version 2, so that tasks can %s. Volunteers need a recent client for it. "+
-			"Set image_version in the job file to choose yourself.", name, c.Gain))
 	}
 	for _, remark := range c.Remarks() {
 		out.Warnings = append(out.Warnings, name+": "+remark)
 	}
 	return out
-}
-
-// Version3 converts an encoded manifest to version 3. The layers stay the same, and are not listed.
-func Version3(manifest []byte) (*software.Image, error) {
-	m, err := image.Decode(manifest)
-	if err != nil {
-		return nil, err
-	}
-	m.Version = 3
-	return planned(m), nil
-}
-
-func planned(m *image.Manifest) *software.Image {
-	return &software.Image{Manifest: m.Encode(), Meter: m.Meter(), Needs: *m.Needs()}
-}
-
-// useOf returns the facts that decide the version of the job's image.
-func useOf(j *software.Job, args []string, digest func(string) task.Digest) image.Use {
-	use := image.Use{Version: j.ImageVersion, Args: args, SetsHome: j.Sets("HOME")}
-	inputs := j.Main.Inputs
-	if r := j.Reduce; len(r.Command) > 0 {
-		use.Args, inputs = slices.Concat(args, r.Command, r.Args), slices.Concat(inputs, r.Inputs)
-	}
-	for _, path := range j.SplitInputs {
-		use.Inputs = append(use.Inputs, image.Input{Path: path})
-	}
-	for _, name := range j.After {
-		use.Inputs = append(use.Inputs, image.Input{Path: task.ResultsDir + "/" + name})
-	}
-	for _, in := range inputs {
-		use.Inputs = append(use.Inputs, image.Input{Path: in.Path, Digest: func() task.Digest { return digest(j.Local(in.File)) }})
-	}
-	return use
 }
 
 func checkCommand(j *software.Job, saved *image.Saved, key, name string, inputs []software.Input) error {

@@ -1,12 +1,10 @@
 package locks
 
 import (
-	"fmt"
 	"io"
 	"math"
 	"os"
 	"slices"
-	"strings"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -20,6 +18,7 @@ type request struct {
 	call     *filters.Call
 	borrowed int          // the supervisor's duplicate of the descriptor
 	argument unix.Flock_t // of fcntl
+	isStream bool         // the file is a pipe or a socket, which nobody outside the task has
 }
 
 // lockTypes holds fcntl's constant for each mode.
@@ -27,17 +26,13 @@ var lockTypes = []int16{unlocked: unix.F_UNLCK, shared: unix.F_RDLCK, exclusive:
 
 func newRequest(call *filters.Call, processes *os.Root) (*request, error) {
 	r := &request{call: call}
-	r.fd = int(int32(call.Args[0]))
-	status, _ := processes.ReadFile(fmt.Sprint(call.Thread, "/status"))
-	_, rest, _ := strings.Cut(string(status), "\nTgid:")
-	if _, err := fmt.Sscan(rest, &r.pid); err != nil {
-		r.pid = int(call.Thread) // borrow will report whether the thread is hidden or gone
-	}
+	r.pid, r.fd = call.Process(processes), int(int32(call.Args[0]))
 	borrowed, info, err := borrow(r.pid, r.fd)
 	if err != nil {
 		return nil, err
 	}
 	r.borrowed, r.file = borrowed, fileID{info.Dev, info.Ino}
+	r.isStream = info.Mode&unix.S_IFMT == unix.S_IFIFO || info.Mode&unix.S_IFMT == unix.S_IFSOCK
 	if call.Number == unix.SYS_FLOCK {
 		return r, nil
 	}

@@ -14,6 +14,10 @@ import (
 
 // Server answers a task's calls of flock, and of fcntl with F_GETLK, F_SETLK or F_SETLKW.
 type Server struct {
+	// Strict is set for version 4, which never pretends to grant a lock. Other gets the listener's other calls.
+	Strict bool
+	Other  func(*filters.Call)
+
 	listener  filters.Listener
 	processes *os.Root
 	private   []uint64
@@ -41,6 +45,10 @@ func cannotInspect(cause error) error {
 		"in the systemd unit (sheaf client install writes a new one), and keep kernel.yama.ptrace_scope below 3", cause)
 }
 
+// ErrShared is returned by Step if a task asks for a lock that others outside it could see. The task must then end.
+var ErrShared = errors.New("flock cannot take an exclusive lock on a device, a large input or a file of the image; " +
+	"lock a file in /tmp or in the working directory instead")
+
 // retryInterval is how long it can take to notice that a lock was released by closing its file.
 const retryInterval = 10 * time.Millisecond
 
@@ -60,6 +68,10 @@ func (s *Server) Step() error {
 }
 
 func (s *Server) accept(call *filters.Call) error {
+	if !call.IsLock() {
+		s.Other(call)
+		return nil
+	}
 	r, err := newRequest(call, s.processes)
 	switch {
 	case errors.Is(err, unix.EPERM), errors.Is(err, unix.EACCES), errors.Is(err, unix.ENOSYS):
@@ -67,7 +79,9 @@ func (s *Server) accept(call *filters.Call) error {
 			return cannotInspect(err)
 		}
 	case err != nil:
-		s.listener.Answer(call, err)
+		s.listener.Return(call, 0, err)
+	case s.Strict && call.Number == unix.SYS_FLOCK && call.Args[1]&unix.LOCK_EX != 0 && !s.isPrivate(r):
+		return ErrShared
 	case !s.settle(r):
 		s.waiting = append(s.waiting, r)
 	}
@@ -84,14 +98,19 @@ func (s *Server) settle(r *request) bool {
 		return false
 	}
 	_ = unix.Close(r.borrowed) // before the answer, or it could keep a lock alive after the program has closed the file
-	s.listener.Answer(r.call, err)
+	s.listener.Return(r.call, 0, err)
 	return true
+}
+
+// isPrivate reports whether only the task can see a real lock on the request's file.
+func (s *Server) isPrivate(r *request) bool {
+	return slices.Contains(s.private, r.file.device) || s.Strict && r.isStream
 }
 
 func (s *Server) try(r *request) error {
 	if r.call.Number == unix.SYS_FLOCK {
-		if !slices.Contains(s.private, r.file.device) {
-			return nil // a real lock would be visible outside the task
+		if !s.isPrivate(r) {
+			return nil // in version 4 the lock is shared, and nobody can hold an exclusive one
 		}
 		// The lock belongs to the open file, which the program shares. An open file has at most one, which bounds them.
 		return unix.Flock(r.borrowed, int(r.call.Args[1])&(unix.LOCK_SH|unix.LOCK_EX|unix.LOCK_UN)|unix.LOCK_NB)

@@ -159,8 +159,6 @@ class Stream:
     def _hand_on(self, outcome: Mapping[str, Any], function: Function, state: dict[str, Any]) -> None:
         job = outcome["number"]
         folder = self.directory / "jobs" / str(job)
-        if (folder / "retries").is_dir():  # a local job has one task, which is repeated if it left a link
-            folder = folder / "retries" / "1"
         for k, (id, parameters, handled) in enumerate(self._tasks_of(job)):
             if handled:
                 continue

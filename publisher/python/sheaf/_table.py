@@ -66,7 +66,7 @@ class Table(Followed):
             raise
 
     def _lines_with_retries(self) -> Iterator[dict[str, Any]]:
-        """Holds back the calls whose task ended early or left a link, and has the cluster repeat them."""
+        """Holds back the calls whose task ended early, and has the cluster repeat them."""
         for left in reversed(range(MAX_RETRIES)):
             lost = {}
             for line in self._command:
@@ -93,7 +93,7 @@ class Table(Followed):
                 answers = Command("job", "retry", self.id, "--lost", "--yes", *self._server)
                 self._retried = [answer["job"] for answer in answers if "job" in answer]
             except Error as error:
-                warn(f"some calls left links or shared a task that ended early, and cannot be repeated: {error}")
+                warn(f"some calls shared a task that ended early, and cannot be repeated: {error}")
                 return False
         return True  # without a new job, another process has just repeated them
 

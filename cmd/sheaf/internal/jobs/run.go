@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/environments/lock"
@@ -137,10 +136,6 @@ func (r *localRun) compute(work local.Work, what string, cores int) error {
 	defer erase()
 	_, people := r.a.Width()
 	drawn := time.Now()
-	warnOfLinks := sync.OnceFunc(func() {
-		erase()
-		r.a.Warn("tasks that leave links among their files are computed again, and their links left out; to compute them only once, set image_version: 3 in a job file")
-	})
 	return work.Run(r.a.Context, r.runner, cores, local.Watcher{
 		Task: func(p local.Progress) error {
 			inChain, prefix := p.Round.Step != nil, ""
@@ -162,8 +157,6 @@ func (r *localRun) compute(work local.Work, what string, cores int) error {
 			rows, err := p.ReadRows(r.tasks, r.Reader)
 			if err == nil && !rows[0].Lost { // lost calls are repeated
 				r.Rows(table.Table{Rows: rows})
-			} else if table.LeftLinks(rows) {
-				warnOfLinks()
 			}
 			return err
 		},
