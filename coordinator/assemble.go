@@ -168,13 +168,13 @@ func (a *Assembly) openAPI() {
 	})
 	signed := requests.New(requests.Config{
 		Cluster: id.Cluster, Node: a.Node, Dispatch: a.dispatch, Members: a.members, Public: public, Private: files, Archive: released, Views: reader, Forward: forwarder, LogKey: log.Key,
-		Patience: patience, Inspect: p.Inspect, Refusal: a.refusal, Logger: logger,
+		Patience: patience, Inspect: p.Inspect, Refusal: a.refusal, Lifetime: a.blobs.Lifetime(), Logger: logger,
 	})
 	up, uploaded := p.Uploads, a.blobs.Uploads()
 	up.Cluster, up.Node, up.Public.Store, up.Outputs.Store = id.Cluster, a.Node, public, uploaded
 	up.Asked, up.Network, up.Refusal, up.Logger = a.dispatch.Asked, forwarder.Network, a.refusal, logger
 	up.Public.CheckRoom, up.Outputs.CheckRoom, up.Refused = monitor.CheckRoom, monitor.CheckRoom, monitor.NoteRefusal
-	up.Repairs = outputs
+	up.Repairs, up.Lifetime = outputs, a.blobs.Lifetime()
 	receiver := uploads.New(up)
 	signed.Upload = receiver.PutFor
 	a.api = httpapi.New(httpapi.Config{

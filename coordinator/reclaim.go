@@ -15,7 +15,7 @@ func (a *Assembly) newReclaimer() *reclaim.Reclaimer {
 	return reclaim.New(reclaim.Config{
 		Name: a.parts.Identity.Node, Node: a.Node, Peers: a.parts.Peers.Client(), Delete: a.deleteUnused, Alarm: a.entriesLost,
 		Finish:  func(ctx context.Context) error { return errors.Join(a.api.Requests.Finish(ctx), a.sweep.Finish(ctx)) },
-		Pending: func() collect.Pending { return a.api.Uploads.Unreported() },
+		Pending: func() collect.Pending { return a.api.Uploads.Awaited() },
 	})
 }
 
@@ -37,11 +37,17 @@ func (a *Assembly) deleteUnused(ctx context.Context, settle collect.Settle) (gon
 		if c.Disk != nil {
 			small = c.Disk.Outputs.SmallUsage().Bytes
 		}
-		gone, err = a.collect.Reclaim(ctx, c.Clock, settle)
+		var awaited collect.Pending
+		gone, err = a.collect.Reclaim(ctx, c.Clock, func(ctx context.Context, everyone bool) (_ collect.Pending, err error) {
+			awaited, err = settle(ctx, everyone)
+			return awaited, err
+		})
 		if c.Disk != nil && (err == nil || protocol.HasCode(err, protocol.CodeDamaged)) { // a repair needs room too
-			err = errors.Join(err, c.Disk.Compact(ctx, a.Node))
+			unfinished, failed := c.Disk.Uploads.Reclaim(awaited)
+			err = errors.Join(err, failed, c.Disk.Compact(ctx, a.Node))
 			// The collector does not count the small outputs that go with their chunks.
-			gone.Bytes = max(gone.Bytes, small-c.Disk.Outputs.SmallUsage().Bytes)
+			gone.Bytes = max(gone.Bytes, small-c.Disk.Outputs.SmallUsage().Bytes) + unfinished.Bytes
+			gone.Blobs += unfinished.Blobs
 		}
 	}
 	if err != nil || a.shared == nil || !a.Node.Serving() {

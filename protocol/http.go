@@ -38,6 +38,7 @@ const (
 	MaxReports  = 256       // results in one exchange
 	MaxWanted   = 256       // attempts asked for in one exchange
 	MaxHeld     = 4096      // attempts that a host may hold
+	MaxHold     = 1 << 20   // the digests in one request to PathHolds
 	MaxSpec     = 192 << 10 // a job's specification
 )
 
@@ -49,6 +50,7 @@ const (
 	PathDigest   = "/v1/node/digest"
 	PathBlobs    = "/v1/blobs/"   // GET, PUT: a public blob: programs, inputs, indexes
 	PathOutputs  = "/v1/outputs/" // PUT, below OutputsPath: an output, not readable before its release
+	PathHolds    = "/v1/holds"    // PUT: the digests of a job that is being submitted, which reclaiming then spares
 	PathJobs     = "/v1/jobs"     // GET: []JobView; and below it, jobs
 	PathHosts    = "/v1/hosts"    // GET: []HostView
 	PathProjects = "/v1/projects" // GET: []ProjectView
@@ -181,6 +183,7 @@ const (
 	CodeMissingBlob  Code = 17 // a blob that the request names was not uploaded
 	CodeInternal     Code = 18 // a fault of the coordinator
 	CodeDamaged      Code = 19 // no coordinator that answers has a good copy of a stored file
+	CodeChecking     Code = 20 // the request's files are still being checked: send the same request again
 )
 
 // Error is a refusal, told to whoever asked.
@@ -240,7 +243,7 @@ func (c Code) HTTPStatus() int {
 		return 409
 	case CodeInvalid, CodeMissingBlob, CodeDamaged:
 		return 422
-	case CodeOverloaded:
+	case CodeOverloaded, CodeChecking:
 		return 429
 	case CodeNoLeader:
 		return 503
@@ -257,6 +260,7 @@ func (c Code) String() string {
 	names := [...]string{
 		"ok", "malformed", "too_large", "bad_signature", "wrong_cluster", "unknown_key", "already_done", "reused_number", "session",
 		"not_allowed", "not_found", "conflict", "invalid", "overloaded", "no_leader", "no_space", "version", "missing_blob", "internal", "damaged",
+		"checking",
 	}
 	if int(c) < len(names) {
 		return names[c]

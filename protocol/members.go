@@ -124,6 +124,7 @@ type StorageView struct {
 	Bucket  string      `json:"bucket,omitempty"` // where blobs are that are not on the nodes' disks
 	Public  UsageView   `json:"public"`           // programs, inputs, indexes, sheaves
 	Outputs UsageView   `json:"outputs"`
+	Uploads UsageView   `json:"uploads"` // unfinished ones
 	Scrub   ScrubView   `json:"scrub"`
 	Collect CollectView `json:"collect"`
 	Lost    []Loss      `json:"lost,omitempty"` // at most 1,000; the list survives a restart

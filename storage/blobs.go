@@ -148,6 +148,10 @@ const (
 	// much as reading the chunk.
 	ChunkSize = 1 << 20
 
+	// SyncEvery is how many bytes of a large file are written between two syncs. One sync of gigabytes would look like a
+	// disk that hangs, and hold up the log.
+	SyncEvery = 32 << 20
+
 	// MaxBlobSize bounds every blob of every store, in bytes.
 	MaxBlobSize = task.MaxInputSize
 

@@ -109,6 +109,9 @@ func New(public, outputs storage.Blobs, peers func() (Peers, error), log *slog.L
 	return s
 }
 
+// Lifetime returns a context for work on blobs that outlives a request. Close ends it.
+func (s *Store) Lifetime() context.Context { return s.lifetime }
+
 // closeGrace is how long Close lets running transfers finish.
 const closeGrace = 2 * time.Second
 

@@ -6,8 +6,8 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Pending is a set of outputs whose report is still to come, by the first eight bytes of their digests. Sparing them
-// saves work, but safety does not depend on it: a request that names a deleted blob fails its Keep, and is refused.
+// Pending is a set of uploads whose report or job is still to come, by the first eight bytes of their digests. Sparing
+// them saves work, but safety does not depend on it: a request that names a deleted blob fails its Keep, and is refused.
 type Pending map[uint64]bool
 
 // Settle takes the place of the grace period. When it returns, this node has applied every entry that relies on a Put

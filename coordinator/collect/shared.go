@@ -123,7 +123,9 @@ func (c *SharedCollector) look(ctx context.Context, g grace, did *Report) error 
 		return fmt.Errorf("cannot determine which blobs are in use: %w", err)
 	}
 	areas := []sharedArea{
-		{"blobs", c.public, true, func(d task.Digest) bool { return l.public.keeps(d, storage.UnknownSize) || c.sealed.public.has(d) }},
+		{"blobs", c.public, true, func(d task.Digest) bool {
+			return l.public.keeps(d, storage.UnknownSize) || c.sealed.public.has(d) || g.pending[key(d)]
+		}},
 		{"outputs", c.outputs, l.reports, func(d task.Digest) bool {
 			return l.outputs.keeps(d, storage.UnknownSize) || c.sealed.outputs.has(d) || g.pending[key(d)]
 		}},

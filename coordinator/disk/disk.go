@@ -224,12 +224,14 @@ func (d *Disk) View(ctx context.Context) (protocol.StorageView, error) {
 	public, err := d.public.Usage(ctx)
 	outputs, err2 := d.Outputs.large.Usage(ctx)
 	free, err3 := d.Free()
-	if err := errors.Join(err, err2, err3); err != nil {
+	unfinished, err4 := d.Uploads.Usage()
+	if err := errors.Join(err, err2, err3, err4); err != nil {
 		return v, err
 	}
 	small := d.Outputs.small.Usage()
 	v.Free = free
 	v.Public = protocol.UsageView(public)
+	v.Uploads = protocol.UsageView(unfinished)
 	v.Outputs = protocol.UsageView{Blobs: outputs.Blobs + small.Blobs, Bytes: outputs.Bytes + small.Bytes, Quota: outputs.Quota + small.Quota}
 	if d.Bucket != nil {
 		v.Bucket = d.cfg.Bucket.Name()

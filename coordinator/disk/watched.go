@@ -23,6 +23,10 @@ type watched struct {
 // Put stores a blob. Time in which its sender is waited for is not the disk's.
 func (w *watched) Put(ctx context.Context, digest task.Digest, size int64, r io.Reader) error {
 	return w.write(ctx, "a blob", func(op *diskwatch.Write) error {
+		if staged, ok := r.(storage.Staged); ok {
+			staged.Reader = &sender{staged.Reader, op}
+			return w.Blobs.Put(ctx, digest, size, staged)
+		}
 		return w.Blobs.Put(ctx, digest, size, &sender{r, op})
 	})
 }

@@ -44,7 +44,7 @@ const (
 	maxMissed    = 2 // polls in a row
 )
 
-const makeRoom = "free up disk space, or change --reserve or --quota; to delete results, run 'sheaf operator forget JOB-ID --notice 0 --reason TEXT', then 'sheaf operator storage --reclaim'"
+const makeRoom = "free up disk space, change --reserve or --quota, or run 'sheaf operator storage --reclaim'; to delete results, first run 'sheaf operator forget JOB-ID --notice 0 --reason TEXT'"
 
 // Assess returns a cluster's problems, the most urgent first.
 func Assess(f Facts) protocol.Health {

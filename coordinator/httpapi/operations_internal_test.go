@@ -120,6 +120,7 @@ var operations = []operation{
 	{route: "PUT /v1/blobs/{digest}", summary: "Uploads a publisher's blob", body: octets, signed: byUploader},
 	{route: "GET /v1/private/{digest}", summary: "Whether the account that signs the request can put a file into a private job without uploading it", answer: protocol.HeldView{}, anyone: true},
 	{route: "PUT /v1/private/{digest}", summary: "Uploads a file for a private job", body: octets, signed: byUploader},
+	{route: "PUT /v1/holds", summary: "Lists the files of a job that is being submitted, so that reclaiming space spares them; answered after 30 s", body: octets, signed: byAccount},
 	{route: "GET /v1/signin", summary: "A code that signs one browser in", answer: protocol.SignInView{}, signed: byAccount},
 	{route: "PUT /v1/outputs/{attempt}/{digest}", summary: "Uploads an output of an attempt", body: octets, signed: byUploader},
 	{route: "POST /v1/requests", summary: "A signed request of a host or an account, in a frame of its own (docs/build/protocol.md)", body: frames, answer: frames, signed: inFrame},

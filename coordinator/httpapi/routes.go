@@ -26,6 +26,8 @@ func (s *Server) routes() answer.Routes {
 		"PUT " + protocol.PathOutputs + "{attempt}/{digest}": s.Uploads.ServeOutput,
 
 		"PUT " + protocol.PathOperatorBlobs + "{area}/{digest}": s.Uploads.ServeRepair,
+
+		"PUT " + protocol.PathHolds: func(w http.ResponseWriter, r *http.Request) error { return s.Uploads.Hold(w, r, s.Signer(r)) },
 	}
 	for path, serve := range map[string]answer.Handler{
 		pathJob + "/spec":                          fresh(s.serveSpec),

@@ -1,7 +1,7 @@
 // Package reclaim frees disk space on all nodes at once, when an operator asks for it.
 //
 // Unused blobs normally stay for a day, in case something is about to refer to them. Here, each node finds out instead:
-// it asks all members which outputs are pending, waits for backups and for the leader's work in progress, and catches
+// it asks all members which uploads are pending, waits for backups and for the leader's work in progress, and catches
 // up with the log. A node that cannot do so deletes nothing.
 //
 // The operator repeats one request until every node is done. The work happens on Run's goroutine.
@@ -43,7 +43,7 @@ type Config struct {
 	Name    task.NodeID
 	Node    *consensus.Node
 	Peers   *http.Client
-	Pending func() collect.Pending      // lists the unreported outputs that this node received
+	Pending func() collect.Pending      // lists the uploads whose report or job this node awaits
 	Alarm   func() error                // says why nothing may be deleted
 	Finish  func(context.Context) error // waits for the leader's work in progress
 	Delete  func(context.Context, collect.Settle) (collect.Deleted, error)

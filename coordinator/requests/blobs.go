@@ -37,7 +37,11 @@ func blobRefusal(what string, digest task.Digest, err error) error {
 
 // keep makes a majority keep blobs until the entry that refers to them is logged.
 func (c *checker) keep(digests ...task.Digest) error {
-	err := c.blobs.Keep(c.ctx, digests...)
+	c.kept = digests
+	return keepRefusal(c.blobs.Keep(c.ctx, digests...))
+}
+
+func keepRefusal(err error) error {
 	switch {
 	case err == nil:
 		return nil

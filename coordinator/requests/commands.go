@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/coordinator/views"
@@ -14,7 +15,7 @@ import (
 // execute carries out a signed request other than an exchange, by proposing a command to the log.
 func (s *Server) execute(r *http.Request, e *protocol.Envelope) (*protocol.Done, error) {
 	ctx, q := r.Context(), state.RequestOf(e)
-	check := &checker{Config: &s.Config, programs: s.programs, files: s.files, blobs: s.Public, ctx: ctx, from: r, q: q}
+	check := &checker{Config: &s.Config, programs: s.programs, files: s.files, slow: s.slow, blobs: s.Public, ctx: ctx, from: r, q: q}
 	var result state.Result
 	var known bool
 	now := s.Node.Now()
@@ -35,7 +36,12 @@ func (s *Server) execute(r *http.Request, e *protocol.Envelope) (*protocol.Done,
 		if banned != nil && e.Purpose != protocol.PurposeAppear && e.Purpose != protocol.PurposeForget {
 			return nil, banned
 		}
-		c, err := check.prepare(e)
+		prepare := check.prepare
+		namesFiles := e.Purpose == protocol.PurposePublish || e.Purpose == protocol.PurposeSubmit || e.Purpose == protocol.PurposeSubmitChain
+		if namesFiles && r.URL.Path == protocol.PathRequests { // a browser would not repeat its request
+			prepare = check.prepareSlowly
+		}
+		c, err := prepare(e)
 		if err != nil {
 			return nil, err
 		}
@@ -74,6 +80,7 @@ type checker struct {
 	*Config
 	programs *programs
 	files    *queues
+	slow     *slowChecks
 	blobs    Store // where the request's files must be
 
 	ctx   context.Context
@@ -81,6 +88,9 @@ type checker struct {
 	q     state.Request
 	by    sender
 	admin bool // the sender is an admin
+
+	reading atomic.Pointer[reading] // the latest large input
+	kept    []task.Digest           // the files that the command refers to
 }
 
 // prepare decodes a request and returns its command.

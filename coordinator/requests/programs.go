@@ -92,12 +92,9 @@ func (c *checker) checkProgram(what string, digest task.Digest, meter uint16, me
 		return err
 	}
 	var pages uint32
-	switch {
-	case task.PlatformOf(meter).Native():
+	if task.PlatformOf(meter).Native() {
 		err = c.checkNative(program, meter)
-	case wasm.Large(meter): // the caller may time out first; its retry then finds the result in the cache
-		pages, err = c.Inspect(context.WithoutCancel(c.ctx), program, meter, memory)
-	default:
+	} else {
 		pages, err = c.Inspect(c.ctx, program, meter, memory)
 	}
 	if err != nil && c.ctx.Err() != nil {

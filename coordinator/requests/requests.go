@@ -2,7 +2,7 @@
 //
 // It checks everything that can be checked before the log. Exchanges then go to the dispatcher, and all other requests
 // become commands in the log, whose Apply checks them again. A follower verifies the signature and forwards the request
-// to the leader. The limits on what an untrusted client can cost are in body.go, shedder.go and queues.go.
+// to the leader. The limits on what an untrusted client can cost are in body.go, shedder.go, queues.go and slow.go.
 package requests
 
 import (
@@ -71,6 +71,7 @@ type Config struct {
 	Inspect  Inspect       // nil means InspectHere
 	Refusal  answer.Refuser
 	Answered func(since time.Time, r *protocol.ExchangeReply) // if set, called for every exchange; r is nil if it was rejected
+	Lifetime context.Context                                  // ends the checks that have outlived their requests
 	Logger   *slog.Logger
 }
 
@@ -82,7 +83,8 @@ type Server struct {
 	shedder  *shedder
 	underway pace.Underway
 	programs *programs
-	files    *queues      // submissions whose inputs wait to be read
+	files    *queues // submissions whose inputs wait to be read
+	slow     *slowChecks
 	bodies   atomic.Int64 // bytes of requests in memory (countedBody)
 	buffers  pool[[]byte] // for request bodies
 	encoded  pool[[]byte] // for encoded replies
@@ -94,7 +96,7 @@ func New(cfg Config) *Server {
 	if cfg.Inspect == nil {
 		cfg.Inspect = InspectHere
 	}
-	return &Server{Config: cfg, shedder: newShedder(cfg.Patience, time.Now, rand.Int64N), programs: newPrograms(), files: queuesForFiles()}
+	return &Server{Config: cfg, shedder: newShedder(cfg.Patience, time.Now, rand.Int64N), programs: newPrograms(), files: queuesForFiles(), slow: newSlowChecks()}
 }
 
 // ServeHTTP answers a signed request with a Reply, even if the request is rejected.

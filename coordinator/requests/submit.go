@@ -95,7 +95,7 @@ func (c *checker) admit(project string, specs ...*task.JobSpec) error {
 	if err := c.raiseVersion(); err != nil { // a job keeps the rules of the version that it was submitted under
 		return err
 	}
-	job := &submission{checker: c, checked: map[any]bool{}, done: func() {}}
+	job := &submission{checker: c, done: func() {}}
 	for _, job.spec = range specs { // programs have their own queues
 		if err := job.checkBOINC(project); err != nil {
 			return err
@@ -104,7 +104,7 @@ func (c *checker) admit(project string, specs ...*task.JobSpec) error {
 			return err
 		}
 	}
-	defer func() { job.done() }()
+	defer job.endTurn()
 	if err := job.takeTurn(); err != nil {
 		return err
 	}
@@ -125,17 +125,20 @@ func (c *checker) admit(project string, specs ...*task.JobSpec) error {
 // submission checks the jobs of one request in turn, and collects the blobs that they refer to.
 type submission struct {
 	*checker
-	spec    *task.JobSpec // the job being checked
-	named   []task.Digest
-	checked map[any]bool
-	bytes   int64  // read so far, or about to be read
-	done    func() // ends the submission's turn in its queue
+	spec  *task.JobSpec // the job being checked
+	named []task.Digest
+	bytes int64  // read so far, or about to be read
+	done  func() // ends the submission's turn in its queue
+}
+
+func (j *submission) endTurn() {
+	j.done()
+	j.done = func() {}
 }
 
 // takeTurn ends the submission's turn, and waits in the queue for its current size.
 func (j *submission) takeTurn() error {
-	j.done()
-	j.done = func() {}
+	j.endTurn()
 	done, err := j.files.take(j.ctx, j.by, j.bytes)
 	if err == nil {
 		j.done = done
@@ -160,13 +163,6 @@ func (j *submission) read(what string, digest task.Digest, limit int64) ([]byte,
 		return nil, err
 	}
 	return b, j.reads(int64(len(b)))
-}
-
-// isNew reports whether a value is seen for the first time. The steps of a chain often share large files.
-func (j *submission) isNew(what any) bool {
-	met := j.checked[what]
-	j.checked[what] = true
-	return !met
 }
 
 func (j *submission) checkBOINC(project string) error {
@@ -216,13 +212,12 @@ func (j *submission) checkImage() error {
 }
 
 func (j *submission) checkInputs() error {
-	type listed struct{ blob, pieces task.Digest }
 	for _, in := range j.spec.AllInputs() {
 		file, err := j.openInput(cmp.Or(in.Path, "(a layer of the image)"), in.Blob, in.Size)
 		if err != nil {
 			return err
 		}
-		if !in.Pieces.IsZero() && j.isNew(listed{in.Blob, in.Pieces}) {
+		if !in.Pieces.IsZero() {
 			err = j.checkPieces(in, file)
 		}
 		if err := errors.Join(err, file.Close()); err != nil {
@@ -245,19 +240,18 @@ func (j *submission) openInput(path string, digest task.Digest, size int64) (sto
 // checkPieces compares an input with the list of its pieces. A wrong list would make each task fail.
 func (j *submission) checkPieces(in task.Input, file storage.Blob) error {
 	j.named = append(j.named, in.Pieces)
-	if err := j.reads(in.Size); err != nil {
-		return err
-	}
-	list, err := j.read("piece list of input "+in.Path, in.Pieces, maxIndexBytes)
-	if err != nil {
-		return err
-	}
-	return unfit(in.Path, "its piece list", indexing.CheckPieces(j.ctx, list, io.NewSectionReader(file, 0, file.Size()), in.Size))
+	return j.compareOnce([2]task.Digest{in.Blob, in.Pieces}, in.Path, file, func(content io.Reader) error {
+		list, err := j.read("piece list of input "+in.Path, in.Pieces, maxIndexBytes)
+		if err != nil {
+			return err
+		}
+		return unfit(in.Path, "its piece list", indexing.CheckPieces(j.ctx, list, content, in.Size))
+	})
 }
 
 // checkLines compares the file with its index, which must cover each line once.
 func (j *submission) checkLines() error {
-	if j.spec.Split.Kind != task.SplitLines || !j.isNew(j.spec.Split.Lines) {
+	if j.spec.Split.Kind != task.SplitLines {
 		return nil
 	}
 	l := &j.spec.Split.Lines
@@ -266,14 +260,13 @@ func (j *submission) checkLines() error {
 		return err
 	}
 	defer file.Close()
-	if err := j.reads(l.Size); err != nil {
-		return err
-	}
 	page, err := j.openIndex()
 	if err != nil {
 		return err
 	}
-	return unfit(l.Path, "its index", indexing.CheckLines(j.ctx, l, io.NewSectionReader(file, 0, file.Size()), page))
+	return j.compareOnce(*l, l.Path, file, func(content io.Reader) error {
+		return unfit(l.Path, "its index", indexing.CheckLines(j.ctx, l, content, page))
+	})
 }
 
 // checkTable reads all rows, to make sure that every task can be created.
@@ -333,21 +326,25 @@ func (j *submission) openIndex() (page func(k uint64) ([]byte, error), err error
 	list := j.spec.Split.Index()
 	j.named = append(j.named, list)
 	index, err := j.read("index", list, maxIndexBytes)
-	return func(k uint64) ([]byte, error) {
+	if err != nil {
+		return nil, err
+	}
+	first := uint64(len(j.named))
+	for k := range j.spec.Pages(0) {
 		digest, err := task.PageDigest(index, k)
 		if err != nil {
 			return nil, protocol.Refuse(protocol.CodeInvalid, "index %s: %v", list.Short(), err)
 		}
 		j.named = append(j.named, digest)
-		return j.read("index page", digest, maxIndexBytes)
-	}, err
+	}
+	return func(k uint64) ([]byte, error) { return j.read("index page", j.named[first+k], maxIndexBytes) }, nil
 }
 
 func unfit(path, description string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if e := protocol.AsError(err); e.Code != protocol.CodeInternal {
+	if e := protocol.AsError(err); e.Code != protocol.CodeInternal || errors.Is(err, storage.ErrUnavailable) {
 		return e
 	}
 	return protocol.Refuse(protocol.CodeInvalid, "input %s does not match %s: %v", path, description, err)

@@ -3,12 +3,14 @@ package uploads
 import (
 	"encoding/binary"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 
 	"github.com/sheafgrid/sheaf/coordinator/private"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -23,23 +25,33 @@ func (s *Server) announceOutput(v *state.State, id task.AttemptID, a *state.Atte
 	})
 }
 
-// Unreported returns the outputs that this node received for attempts that may still be reported, and their receipts,
-// by the first eight bytes of their digests.
-func (s *Server) Unreported() map[uint64]bool {
+// Awaited returns the outputs that this node received for attempts that may still be reported, the files that publishers
+// hold here, and the receipts for both, by the first eight bytes of their digests.
+func (s *Server) Awaited() map[uint64]bool {
 	keys := map[uint64]bool{}
+	add := func(digest task.Digest, receipt storage.Small) {
+		keys[binary.BigEndian.Uint64(digest[:])] = true
+		keys[binary.BigEndian.Uint64(receipt.Digest[:])] = true
+	}
 	s.Node.View(func(v *state.State) {
 		s.attempts.mu.Lock()
 		defer s.attempts.mu.Unlock()
 		for id, uploaded := range s.attempts.by {
 			if a, ok := v.Attempt(id); ok && mayReport(a) {
 				for digest := range uploaded.sizes {
-					receipt := private.AttemptReceipt(v, id, digest)
-					keys[binary.BigEndian.Uint64(digest[:])] = true
-					keys[binary.BigEndian.Uint64(receipt.Digest[:])] = true
+					add(digest, private.AttemptReceipt(v, id, digest))
 				}
 			}
 		}
 	})
+	for key := range s.holds.Range {
+		h := key.(*hold)
+		s.Node.View(func(v *state.State) {
+			for digest := range slices.Chunk(h.digests, len(task.Digest{})) {
+				add(task.Digest(digest), private.AccountReceipt(v, h.account, task.Digest(digest)))
+			}
+		})
+	}
 	return keys
 }
 

@@ -53,8 +53,8 @@ func (s *Server) Continue(r *http.Request, o partial.Owner, offset, size int64, 
 		}
 	}
 	var verdict error
-	err = s.Partial.Finish(o, func(whole io.Reader) error {
-		verdict = use(whole)
+	err = s.Partial.Finish(o, func(whole storage.Staged) error {
+		verdict = use(whole.Reader)
 		if protocol.HasCode(verdict, protocol.CodeMalformed) || protocol.HasCode(verdict, protocol.CodeInvalid) || protocol.HasCode(verdict, protocol.CodeTooLarge) {
 			return storage.ErrMismatch
 		}

@@ -28,23 +28,30 @@ func (s *Server) resume(u *upload) (err error) {
 		return err
 	}
 	from := r.Header.Get(protocol.HeaderOffset)
+	arrived, err := s.Partial.Length(u.file)
+	if at, ok := s.stored.Get(u.name()); ok && arrived == 0 && from == strconv.FormatInt(o.Size, 10) && time.Since(at) < outcomeKept {
+		return finish(u.w, http.StatusNoContent, nil) // the sender has missed the outcome
+	}
+	if err == nil && arrived < o.Size {
+		err = s.checkRoom(u, arrived)
+	}
+	if err != nil {
+		return err
+	}
 	if from == protocol.OffsetUnknown {
-		n, err := s.Partial.Length(u.file)
-		if err == nil {
-			err = s.quota.allows(u.by, o.Size-n) // before it is sent, here or elsewhere
-		}
-		if n == 0 && err == nil {
+		err := s.quota.allows(u.by, o.Size-arrived) // before it is sent, here or elsewhere
+		if arrived == 0 && err == nil {
 			u.offerDirect()
 		}
-		return resumeAt(u.w, n, err)
+		return resumeAt(u.w, arrived, err)
 	}
 	offset, err := strconv.ParseInt(from, 10, 64)
 	if err != nil || offset < 0 || offset > o.Size {
 		return protocol.Refuse(protocol.CodeMalformed, "header %s is %q; expected an offset within the blob, or %s", protocol.HeaderOffset, from, protocol.OffsetUnknown)
 	}
 	if r.Header.Get(protocol.HeaderDirect) == protocol.DirectSent {
-		return s.storing(u.w, r, func() error {
-			return s.quota.spend(u.by, o.Size, u.acceptDirect)
+		return s.storing(u, func() error {
+			return s.quota.spend(u.by, o.Size, func() error { return u.acceptDirect(s.Lifetime) })
 		})
 	}
 	var refused *protocol.Error
@@ -59,8 +66,8 @@ func (s *Server) resume(u *upload) (err error) {
 	case length < o.Size:
 		return resumeAt(u.w, length, nil)
 	}
-	return s.storing(u.w, r, func() error {
-		err := s.Partial.Finish(u.file, func(all io.Reader) error { return u.to.Store.Put(r.Context(), o.Digest, o.Size, all) })
+	return s.storing(u, func() error {
+		err := s.Partial.Finish(u.file, func(all storage.Staged) error { return s.putStaged(u, all) })
 		if errors.Is(err, storage.ErrMismatch) && offset > 0 {
 			// An earlier part may have been damaged, for example by a power cut.
 			return protocol.Refuse(protocol.CodeMalformed, "blob %s did not arrive intact (%v); restart the upload from the beginning", o.Digest.Short(), err)
@@ -69,37 +76,59 @@ func (s *Server) resume(u *upload) (err error) {
 	})
 }
 
+// putStaged stores a complete upload. Its file becomes the blob, so it needs no further space. The exception is an upload
+// that was worth compressing: if there is plenty of room, the store makes a compressed copy.
+func (s *Server) putStaged(u *upload, all storage.Staged) error {
+	var content io.Reader = all
+	if u.r.Header.Get("Content-Encoding") != "" && s.Spare != nil {
+		if spare, _ := s.Spare(); spare > 2*u.file.Size {
+			content = all.Reader
+		}
+	}
+	err := u.to.Store.Put(s.Lifetime, u.file.Digest, u.file.Size, content)
+	if err == nil {
+		s.stored.Put(u.name(), time.Now(), 1)
+	}
+	return err
+}
+
+// name identifies an upload. It includes the path, because each attempt needs a receipt of its own.
+func (u *upload) name() string { return u.r.URL.Path + u.file.ID() }
+
 // resumeAt tells the sender how many bytes of the blob this node has, and returns err.
 func resumeAt(w http.ResponseWriter, offset int64, err error) error {
 	w.Header().Set(protocol.HeaderOffset, strconv.FormatInt(offset, 10))
 	return finish(w, http.StatusAccepted, err)
 }
 
-const aliveEvery = 15 * time.Second // interval of keep-alive bytes; proxies give up after a minute
+const (
+	aliveEvery  = 15 * time.Second // interval of keep-alive bytes; proxies give up after a minute
+	outcomeKept = 10 * time.Minute // for a sender whose connection broke while its upload was being stored
+)
 
 // storing runs store and answers the request. If that takes long, a sender that supports it receives spaces as
-// keep-alives, followed by the outcome.
-func (s *Server) storing(w http.ResponseWriter, r *http.Request, store func() error) error {
-	if r.Header.Get(protocol.HeaderAlive) != protocol.AliveWanted {
-		return finish(w, http.StatusNoContent, store())
+// keep-alives, followed by the outcome. The work continues if the connection breaks, and a repeated request waits for it.
+func (s *Server) storing(u *upload, store func() error) error {
+	w, done := u.w, s.finishing.DoChan(u.name(), func() (any, error) { return nil, store() })
+	var tick <-chan time.Time
+	if u.r.Header.Get(protocol.HeaderAlive) == protocol.AliveWanted {
+		tick = time.Tick(aliveEvery)
 	}
-	done := make(chan error, 1)
-	go func() { done <- store() }()
-	tick := time.NewTicker(aliveEvery)
-	defer tick.Stop()
 	for answered := false; ; answered = true {
 		select {
-		case err := <-done:
+		case <-u.r.Context().Done():
+			panic(http.ErrAbortHandler) // an empty response would mean success
+		case result := <-done:
 			if !answered {
-				return finish(w, http.StatusNoContent, err)
+				return finish(w, http.StatusNoContent, result.Err)
 			}
 			outcome := &protocol.Error{}
-			if err != nil {
-				outcome = s.Refusal(err)
+			if result.Err != nil {
+				outcome = s.Refusal(result.Err)
 			}
 			_ = json.NewEncoder(w).Encode(outcome) // a client that has disconnected will retry
 			return nil
-		case <-tick.C:
+		case <-tick:
 			if !answered {
 				w.Header().Set("Content-Type", "application/json")
 				w.Header().Set(protocol.HeaderAlive, protocol.AliveWanted)
@@ -160,12 +189,12 @@ func (u *upload) offerDirect() {
 	}
 }
 
-func (u *upload) acceptDirect() error {
+func (u *upload) acceptDirect(ctx context.Context) error {
 	d, o := u.to.Direct, u.file
 	if d == nil {
 		return protocol.Refuse(protocol.CodeMalformed, "blob %s must be uploaded to the coordinator, not directly to storage", o.Digest.Short())
 	}
-	err := d.Accept(u.r.Context(), o.ID(), o.Digest, o.Size)
+	err := d.Accept(ctx, o.ID(), o.Digest, o.Size)
 	if errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrMismatch) {
 		return protocol.Refuse(protocol.CodeMalformed, "blob %s did not arrive intact in the bucket: %v", o.Digest.Short(), err)
 	}

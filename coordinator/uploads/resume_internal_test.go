@@ -78,7 +78,7 @@ func TestStoringForLong(t *testing.T) {
 			if c.alive {
 				r.Header.Set(protocol.HeaderAlive, protocol.AliveWanted)
 			}
-			err := s.storing(w, r, func() error {
+			err := s.storing(&upload{w: w, r: r}, func() error {
 				time.Sleep(c.takes)
 				return c.err
 			})

@@ -12,10 +12,15 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+	"golang.org/x/sync/singleflight"
+
 	"github.com/sheafgrid/sheaf/coordinator/answer"
+	"github.com/sheafgrid/sheaf/coordinator/lru"
 	"github.com/sheafgrid/sheaf/coordinator/private"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/pace"
@@ -61,6 +66,7 @@ type Config struct {
 	Refused         func(job task.JobNumber, size int64)                // is told of each result that CheckRoom refuses, and must not block
 	Network         func(*http.Request) netip.Prefix
 	Refusal         answer.Refuser
+	Lifetime        context.Context // ends the storing of uploads, which outlives their requests
 	Logger          *slog.Logger
 }
 
@@ -72,13 +78,18 @@ type Server struct {
 	decoders      decoders
 	brokenUploads pace.Seldom  // rate limit, so that clients cannot flood the log
 	stalledAt     atomic.Value // the channel from Node.Changed that stayed open for a whole followerLag
+
+	finishing singleflight.Group           // by upload.name
+	stored    lru.Cache[string, time.Time] // when the latest resumable uploads were stored, by upload.name
+	holds     sync.Map                     // of *hold
+	holdRoom  *semaphore.Weighted          // their bytes
 }
 
 // New returns a Server.
 func New(cfg Config) *Server {
 	return &Server{
 		Config: cfg, attempts: newAttemptQuota(), quota: newQuota(cfg.Spare, time.Now), decoders: newDecoders(),
-		brokenUploads: pace.Seldom{Pause: 10 * time.Second},
+		brokenUploads: pace.Seldom{Pause: 10 * time.Second}, stored: lru.Cache[string, time.Time]{Capacity: 4096}, holdRoom: semaphore.NewWeighted(maxHeld),
 	}
 }
 
@@ -223,18 +234,15 @@ func (s *Server) put(w http.ResponseWriter, r *http.Request, area string, to Are
 	if err := s.admit(u, allowed); err != nil {
 		return err
 	}
-	if to.CheckRoom != nil { // before the body is read, or the nodes with room would keep a copy of every retry
-		size := min(announcedSize(r), u.most)
-		if err := to.CheckRoom(size); err != nil {
-			s.noteRefusal(r, size)
-			return err
-		}
-	}
-	switch offset := r.Header.Get(protocol.HeaderOffset); {
-	case offset == protocol.OffsetUnknown && s.Partial == nil:
-		return resumeAt(w, 0, nil)
-	case offset != "" && s.Partial != nil:
+	offset := r.Header.Get(protocol.HeaderOffset)
+	if offset != "" && s.Partial != nil {
 		return s.resume(u)
+	}
+	if err := s.checkRoom(u, 0); err != nil {
+		return err
+	}
+	if offset == protocol.OffsetUnknown {
+		return resumeAt(w, 0, nil)
 	}
 	size, body, done, err := s.uploadBody(u)
 	if err != nil {
@@ -245,6 +253,20 @@ func (s *Server) put(w http.ResponseWriter, r *http.Request, area string, to Are
 		return err
 	}
 	return finish(w, http.StatusNoContent, s.putWhole(r.Context(), to.Store, u.by, digest, size, body))
+}
+
+// checkRoom refuses an upload if a majority cannot store the bytes that have not arrived yet. It must be called before
+// the body is read, or the nodes with room would keep a copy of every retry.
+func (s *Server) checkRoom(u *upload, arrived int64) error {
+	if u.to.CheckRoom == nil {
+		return nil
+	}
+	size := min(announcedSize(u.r), u.most)
+	err := u.to.CheckRoom(size - arrived)
+	if err != nil {
+		s.noteRefusal(u.r, size)
+	}
+	return err
 }
 
 // noteRefusal calls Refused if the request is for an output of an attempt that may still be reported.

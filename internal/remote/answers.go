@@ -266,7 +266,7 @@ func isJSON(resp *http.Response) bool { return mediaType(resp) == "application/j
 
 // known makes a refusal safe to act upon and to show. An unknown code is a fault of the coordinator.
 func known(e *protocol.Error) *protocol.Error {
-	if e.Code > protocol.CodeDamaged || e.Code == protocol.CodeOK {
+	if e.Code > protocol.CodeChecking || e.Code == protocol.CodeOK {
 		e.Code = protocol.CodeInternal
 	}
 	e.Text = clip(quantity.Printable(e.Text))

@@ -34,7 +34,11 @@ type placement struct {
 	malformed int                          // how often the blob did not arrive whole
 }
 
-func (p *placement) begin(at protocol.Address) *upload { return &upload{outgoing: p.outgoing, at: at} }
+func (p *placement) begin(at protocol.Address) *upload {
+	u := &upload{outgoing: p.outgoing, at: at, progress: pace.Seldom{Pause: 10 * time.Second}}
+	u.progress.Due(time.Now()) // a short upload reports nothing
+	return u
+}
 
 func (p *placement) run(ctx context.Context) error {
 	if p.size >= resumeFrom {

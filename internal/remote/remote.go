@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/remote/http"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -401,28 +402,22 @@ func DrawSession() task.SessionID {
 // Call sends a request with a payload of package protocol and returns its answer. It is carried out at most once. Where
 // ctx ends first, nobody knows whether it was, and the error says so.
 func (s *Session) Call(ctx context.Context, purpose protocol.Purpose, payload any) (*protocol.Done, error) {
-	return s.CallSlow(ctx, purpose, payload, 0)
-}
-
-// CallSlow is Call for a request that may take the coordinator longer than Config.Patience. It keeps trying until the
-// limit has passed, as long as the cluster answers other questions.
-func (s *Session) CallSlow(ctx context.Context, purpose protocol.Purpose, payload any, limit time.Duration) (*protocol.Done, error) {
 	select {
 	case s.turn <- struct{}{}:
 		defer func() { <-s.turn }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	done, err := s.call(ctx, purpose, payload, limit)
+	done, err := s.call(ctx, purpose, payload)
 	if protocol.HasCode(err, protocol.CodeSession) {
 		// The program has slept since the last call. Nothing was carried out.
 		s.number = 0
-		done, err = s.call(ctx, purpose, payload, limit)
+		done, err = s.call(ctx, purpose, payload)
 	}
 	return done, err
 }
 
-func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload any, limit time.Duration) (*protocol.Done, error) {
+func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload any) (*protocol.Done, error) {
 	if s.number == 0 {
 		view, err := s.remote.waitForCluster(ctx)
 		if err != nil {
@@ -436,7 +431,7 @@ func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload an
 		Number: s.number, Purpose: purpose, Payload: wire.Marshal(payload),
 	}
 	e.Sign(s.key)
-	reply, err := s.remote.requestWhileAlive(ctx, e, limit)
+	reply, err := s.remote.requestUntilChecked(ctx, e)
 	switch {
 	case isRefusal(err):
 		return nil, err
@@ -448,15 +443,16 @@ func (s *Session) call(ctx context.Context, purpose protocol.Purpose, payload an
 	return reply.Done, nil
 }
 
-func (r *Remote) requestWhileAlive(ctx context.Context, e *protocol.Envelope, limit time.Duration) (*protocol.Reply, error) {
-	for began := time.Now(); ; {
+// requestUntilChecked repeats a request while the cluster is checking its files, and logs the progress.
+func (r *Remote) requestUntilChecked(ctx context.Context, e *protocol.Envelope) (*protocol.Reply, error) {
+	for said := ""; ; pace.Sleep(ctx, firstPause) {
 		reply, err := r.Request(ctx, e)
-		if !errors.Is(err, ErrUnreachable) || time.Since(began) >= limit {
+		if !protocol.HasCode(err, protocol.CodeChecking) {
 			return reply, err
 		}
-		_, outage := r.Cluster(ctx)
-		if outage != nil {
-			return nil, err
+		if err.Error() != said {
+			said = err.Error()
+			r.cfg.Logger.Info(said)
 		}
 	}
 }

@@ -171,30 +171,31 @@ func FuzzAnswer(f *testing.F) {
 	})
 }
 
-func TestSlowRequestOutlastsPatience(t *testing.T) {
+func TestARequestIsRepeatedWhileItsFilesAreChecked(t *testing.T) {
 	for name, c := range map[string]struct {
-		takes, limit time.Duration
-		frozen       bool
-		within       time.Duration
-		want         error
+		silentAfter, within time.Duration
+		want                error
 	}{
-		"slow":     {3 * time.Minute, 10 * time.Minute, false, 4 * time.Minute, nil},
-		"ordinary": {3 * time.Minute, 0, false, 2 * time.Minute, remote.ErrUnreachable},
-		"endless":  {time.Hour, 10 * time.Minute, false, 12 * time.Minute, remote.ErrUnreachable},
-		"frozen":   {time.Hour, 10 * time.Minute, true, 2 * time.Minute, remote.ErrUnreachable},
+		"slow":   {time.Hour, 11 * time.Minute, nil},
+		"frozen": {3 * time.Minute, 5 * time.Minute, remote.ErrUnreachable},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNetwork(t)
 			defer n.close()
 			o, began := &office{t: t}, time.Now()
 			n.serve("a:80", func(w http.ResponseWriter, r *http.Request) {
-				passed := time.Since(began)
-				if passed < c.takes && (r.URL.Path == protocol.PathRequests || c.frozen && passed > time.Second) {
+				switch passed := time.Since(began); {
+				case passed > c.silentAfter:
 					_, _ = io.Copy(io.Discard, r.Body)
 					<-r.Context().Done()
-					return
+				case passed < 10*time.Minute && r.URL.Path == protocol.PathRequests:
+					time.Sleep(5 * time.Second)
+					w.Header().Set("Content-Type", protocol.ContentType)
+					w.WriteHeader(protocol.CodeChecking.HTTPStatus())
+					_, _ = w.Write((&protocol.Reply{Error: protocol.Refuse(protocol.CodeChecking, "checking")}).Append(nil))
+				default:
+					o.ServeHTTP(w, r)
 				}
-				o.ServeHTTP(w, r)
 			})
 			config := n.config("http://a")
 			config.Patience = time.Minute
@@ -202,7 +203,7 @@ func TestSlowRequestOutlastsPatience(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, err = r.NewSession(key).CallSlow(t.Context(), protocol.PurposeCancel, protocol.Cancel{}, c.limit)
+			_, err = r.NewSession(key).Call(t.Context(), protocol.PurposeCancel, protocol.Cancel{})
 			if !errors.Is(err, c.want) || time.Since(began) > c.within {
 				t.Errorf("%s: got %v after %v", name, err, time.Since(began))
 			}

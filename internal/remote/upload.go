@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/pace/stall"
 	"github.com/sheafgrid/sheaf/internal/remote/http"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -24,6 +25,11 @@ const (
 	resumeFrom     = 4 << 20   // the size from which on an interrupted upload goes on where it stopped
 	pieceSize      = 1_000_000 // what goes through where requests are limited: nginx refuses more than 1 MiB by default
 	settleRate     = 8 << 20   // how fast, at least, a coordinator is expected to store what has arrived, in bytes a second
+)
+
+const (
+	reportFrom = 16 << 20        // bytes of an upload whose progress is logged
+	longWait   = 2 * time.Second // a connection that lasts this long was not simply rejected
 )
 
 // Opener returns the uncompressed bytes of an upload from their beginning. It is called again for each retry.
@@ -84,6 +90,7 @@ type upload struct {
 	at protocol.Address
 
 	refusals int          // for being overloaded
+	progress pace.Seldom  // limits the reports
 	reached  atomic.Int64 // the end of the furthest bytes that were sent there
 	invested atomic.Int64 // nanoseconds that it took to send them
 }
@@ -108,6 +115,9 @@ func (u *upload) send(ctx context.Context) error {
 				return nil
 			}
 		}
+		if err == nil && at == 0 && u.size >= resumeFrom && u.reached.Load() == u.size && u.sendFrom(ctx, u.size, false) == nil {
+			return nil // it was stored, and only the answer was lost
+		}
 		switch {
 		case err != nil && last != nil:
 			return last // it says more than that nobody answers now
@@ -123,11 +133,15 @@ func (u *upload) send(ctx context.Context) error {
 			u.remote.cfg.Logger.Warn("an upload was interrupted; resuming it", "blob", u.digest.Short(), "to", u.at.Base,
 				"progress", fmt.Sprintf("%d of %d bytes have arrived", at, u.size), "error", last)
 		}
+		asked := time.Now()
 		if last = u.sendFrom(ctx, at, narrow); last == nil || final(last) || !pace.Sleep(ctx, firstPause) {
 			return last
 		}
 		if !narrow && errors.Is(last, errTooWide) {
 			narrow, begun, last = true, -1, nil // pieces were not tried yet
+		}
+		if at == u.size && errors.Is(last, ErrUnreachable) && time.Since(asked) > longWait {
+			begun = -1 // the coordinator is still storing the blob, which the offset cannot show
 		}
 	}
 }
@@ -231,6 +245,7 @@ func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (w
 	defer drain(resp.Body)
 	switch {
 	case resp.Header.Get(protocol.HeaderAlive) != "":
+		u.report("has arrived, and the cluster is storing it")
 		return true, u.outcome(dog.Reader(resp.Body))
 	case resp.StatusCode == http.StatusAccepted && at+left < u.size && resp.Header.Get(protocol.HeaderOffset) == strconv.FormatInt(at+left, 10):
 		return false, nil
@@ -260,7 +275,18 @@ func (u *upload) meter(offset int64) func(bytes int) {
 			u.invested.Add(int64(now.Sub(last)))
 		}
 		last = now
+		if u.size < reportFrom {
+			return
+		}
+		if percent := 100 * offset / u.size; percent > 100*(offset-int64(bytes))/u.size && u.progress.Due(now) {
+			u.report(fmt.Sprintf("is %d %% uploaded", percent))
+		}
 	}
+}
+
+// report logs the progress of a long upload.
+func (u *upload) report(state string) {
+	u.remote.cfg.Logger.Info(fmt.Sprintf("file %s (%s) %s", u.digest.Short(), quantity.BytesText(u.size), state))
 }
 
 func (u *upload) outcome(body io.Reader) error {

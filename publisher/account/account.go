@@ -14,7 +14,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/remote"
@@ -108,23 +107,16 @@ func (a *Account) UploadProgram(ctx context.Context, project, app, file string, 
 	return a.Publish(ctx, project, app, digest, p.Meter)
 }
 
-// largeCheckTime is how long a slow coordinator may take to validate a large module.
-const largeCheckTime = 10 * time.Minute
-
 // Publish signs and publishes an uploaded program.
 func (a *Account) Publish(ctx context.Context, project, app string, program task.Digest, meter uint16) (*protocol.Done, error) {
 	return a.publish(ctx, project, app, program, meter, false)
 }
 
 func (a *Account) publish(ctx context.Context, project, app string, program task.Digest, meter uint16, private bool) (*protocol.Done, error) {
-	var limit time.Duration
-	if wasm.Large(meter) {
-		limit = largeCheckTime
-	}
-	return a.session.CallSlow(ctx, protocol.PurposePublish, protocol.Publish{
+	return a.session.Call(ctx, protocol.PurposePublish, protocol.Publish{
 		Project: project, App: app, Program: program, Meter: meter, Private: private,
 		Signature: protocol.SignVersion(a.Key, project, app, program, meter),
-	}, limit)
+	})
 }
 
 // Submit uploads what a plan names, publishes its programs and submits it, to be done within some time unless that is
@@ -148,6 +140,7 @@ func againIfMissing[T any](ctx context.Context, submit func(context.Context) (T,
 }
 
 func (a *Account) submitJob(ctx context.Context, plan *publisher.Plan, within task.Millis, say sayFunc) (task.JobID, error) {
+	defer a.hold(ctx, plan.Blobs)()
 	if err := a.provideJob(ctx, plan, say); err != nil {
 		return task.JobID{}, err
 	}
@@ -158,6 +151,7 @@ func (a *Account) submitJob(ctx context.Context, plan *publisher.Plan, within ta
 // this name was submitted in the same way within state.SessionKept, the error has protocol.CodeReusedNumber.
 func (a *Account) SubmitOnce(ctx context.Context, plan *publisher.Plan, say sayFunc) (task.JobID, error) {
 	return againIfMissing(ctx, func(ctx context.Context) (task.JobID, error) {
+		defer a.hold(ctx, plan.Blobs)()
 		if err := a.uploadAll(ctx, plan.Blobs, plan.Spec.Private != nil, say); err != nil {
 			return task.JobID{}, err
 		}
@@ -216,6 +210,7 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, wi
 }
 
 func (a *Account) submitSteps(ctx context.Context, plan *publisher.ChainPlan, say sayFunc) (task.JobID, error) {
+	defer a.hold(ctx, plan.Blobs)()
 	if slices.ContainsFunc(JobsOf(&plan.Chain), func(j *task.JobSpec) bool { return j.Private != nil }) {
 		return task.JobID{}, publisher.CodeUsage.Errorf("a chain cannot be private, so nothing was uploaded; submit its steps one by one, or use a cluster for members only")
 	}

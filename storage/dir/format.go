@@ -15,7 +15,7 @@ const (
 	fileVersion = 1
 	chunkShift  = 20 // storage.ChunkSize is 1 << chunkShift
 
-	headerSize = 56
+	headerSize = storage.StagedOffset
 	entrySize  = 56
 	crcSize    = 4
 )

@@ -44,6 +44,9 @@ func (s *Store) Put(ctx context.Context, digest task.Digest, size int64, r io.Re
 		return diskError(digest, s.putInVolumes(ctx, []storage.Small{blob}))
 	}
 	name := s.tempName()
+	if _, ok := r.(storage.Staged); ok {
+		defer s.discard(name) // a rename does nothing if both names belong to the same file
+	}
 	length, err := s.receive(ctx, name, header{digest: digest, size: size}, r)
 	if err == nil {
 		err = diskError(digest, s.makeShards(int(digest[0])))
@@ -76,6 +79,9 @@ func (s *Store) discard(name string) { _ = s.disk.Remove(name) }
 // receive writes a blob's file, synced, from what r delivers. It returns the length of the file. Errors of the disk are
 // told from those of r here, where they arise: a sender whose own disk is full does not fill ours.
 func (s *Store) receive(ctx context.Context, name string, h header, r io.Reader) (int64, error) {
+	if staged, ok := r.(storage.Staged); ok {
+		return s.adopt(ctx, name, h, staged)
+	}
 	f, err := s.disk.Create(name)
 	if err != nil {
 		return 0, diskError(h.digest, err)
@@ -98,6 +104,7 @@ type writer struct {
 	table   []byte
 	index   int64
 	written int64
+	synced  int64 // offset at the last sync
 }
 
 // smallBuffer is how large a blob is, in bytes, that gets a buffer of its own and not one for a whole chunk.
@@ -122,7 +129,11 @@ func (w *writer) copy(ctx context.Context, body *storage.Body) error {
 		if err != nil {
 			return err
 		}
-		if err := w.chunk(ctx, chunk); err != nil {
+		err = w.chunk(ctx, chunk)
+		if err == nil && w.offset-w.synced >= storage.SyncEvery {
+			err = w.sync()
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -156,6 +167,11 @@ func (w *writer) finish() error {
 	if err := w.write(append(w.pending, w.table...)); err != nil {
 		return err
 	}
+	return w.sync()
+}
+
+func (w *writer) sync() error {
+	w.synced = w.offset
 	return diskError(w.header.digest, w.store.use.Wrote(w.file.Sync()))
 }
 

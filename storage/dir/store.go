@@ -19,7 +19,8 @@
 //	volumes/      the shared files; each record in them has the format of a blob's file
 //
 // A blob is written to tmp, synced, renamed to its place, and then its directory is synced. Putting a blob that is
-// there already writes it again and replaces it. Files with other names are left alone.
+// there already writes it again and replaces it. A storage.Staged file is linked into tmp instead of being copied. Files
+// with other names are left alone.
 //
 // # The format of a file
 //

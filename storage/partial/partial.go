@@ -8,6 +8,8 @@
 // There is a file from the first byte on, and a bound on how many there are. Beyond it those go of which the least has
 // come: that costs an honest sender little, and whoever wants to push out more has to send more.
 //
+// A file holds its bytes from storage.StagedOffset on, so that a store can keep it without making a copy.
+//
 // The package starts no goroutine. Beginnings that nobody has continued for a while go when Expire is called.
 package partial
 
@@ -24,7 +26,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/storage"
@@ -49,12 +50,15 @@ type Owner struct {
 	Size   int64 // of the whole blob, in bytes
 }
 
-// ID returns the name of the upload and of its file. It reveals nothing about the upload.
+// ID returns the name of the upload. It reveals nothing about the upload.
 func (o Owner) ID() string {
 	b := append([]byte("sheaf partial 1\n"+o.Area+"\n"), o.Key[:]...)
 	b = append(b, o.Digest[:]...)
 	return task.Sum(binary.BigEndian.AppendUint64(b, uint64(o.Size))).String()
 }
+
+// fileName begins with the first eight bytes of the digest, for Reclaim.
+func (o Owner) fileName() string { return fmt.Sprintf("%x-%s", o.Digest[:8], o.ID()) }
 
 // Store keeps beginnings in a directory that is its own. Open one, and Close it.
 type Store struct {
@@ -100,14 +104,14 @@ func (s *Store) Close() error { return s.root.Close() }
 
 // Length is how many bytes of an upload are here.
 func (s *Store) Length(o Owner) (int64, error) {
-	info, err := s.root.Lstat(o.ID())
+	info, err := s.root.Lstat(o.fileName())
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}
 	if err != nil {
 		return 0, o.about(err)
 	}
-	return info.Size(), nil
+	return min(max(info.Size()-storage.StagedOffset, 0), o.Size), nil // a store may have appended to it
 }
 
 // enter takes the turn at an upload; leave must be called.
@@ -137,12 +141,12 @@ func (s *Store) enter(name string) (t *turn, mine uint64, leave func()) {
 // Append adds what r delivers from byte offset on, and returns how many bytes are here then, also when r fails: what
 // came is kept. More bytes than the blob has are storage.ErrMismatch. An error of r is storage.ErrSource.
 func (s *Store) Append(ctx context.Context, o Owner, offset int64, r io.Reader) (length int64, err error) {
-	t, mine, leave := s.enter(o.ID())
+	t, mine, leave := s.enter(o.fileName())
 	defer leave()
-	f := &file{store: s, name: o.ID(), turn: t, mine: mine}
-	at, err := f.open()
+	f := &file{store: s, name: o.fileName(), turn: t, mine: mine}
+	at, err := s.Length(o)
 	if err != nil {
-		return 0, o.about(err)
+		return 0, err
 	}
 	length, err = s.fill(ctx, f, at, o, offset, r)
 	return length, errors.Join(err, o.about(f.close()))
@@ -170,7 +174,7 @@ func (s *Store) fill(ctx context.Context, f *file, at int64, o Owner, offset int
 		if int64(n) > o.Size-at {
 			return at, fmt.Errorf("blob %s: received more than the expected %d bytes: %w", o.Digest, o.Size, storage.ErrMismatch)
 		}
-		if err := f.write(buf[:n]); err != nil {
+		if err := f.write(buf[:n], at); err != nil {
 			return at, o.about(err)
 		}
 		at += int64(n)
@@ -195,12 +199,12 @@ func fillBuffer(r io.Reader, buf []byte) (n int, err error) {
 
 // Finish hands the whole of an upload to store, which verifies and keeps it. If it does, or if the bytes are not the
 // blob's, they are forgotten here.
-func (s *Store) Finish(o Owner, store func(io.Reader) error) error {
-	_, _, leave := s.enter(o.ID())
+func (s *Store) Finish(o Owner, store func(storage.Staged) error) error {
+	_, _, leave := s.enter(o.fileName())
 	defer leave()
-	f, err := s.root.Open(o.ID())
+	f, err := s.root.Open(o.fileName())
 	if errors.Is(err, fs.ErrNotExist) && o.Size == 0 {
-		return store(strings.NewReader("")) // nothing had to come
+		return store(storage.Staged{Reader: strings.NewReader("")}) // nothing had to come
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("upload of blob %s: %w: no partial upload found", o.Digest.Short(), ErrOffset)
@@ -208,34 +212,16 @@ func (s *Store) Finish(o Owner, store func(io.Reader) error) error {
 	if err != nil {
 		return o.about(err)
 	}
-	err = store(f)
+	err = store(storage.Staged{Reader: io.NewSectionReader(f, storage.StagedOffset, o.Size), Path: f.Name()})
 	if e := f.Close(); err == nil && e != nil {
 		return o.about(e)
 	}
 	if err == nil || errors.Is(err, storage.ErrMismatch) {
-		if e := s.remove(o.ID()); e != nil {
+		if e := s.remove(o.fileName()); e != nil {
 			return errors.Join(err, o.about(e))
 		}
 	}
 	return err
-}
-
-// Expire forgets beginnings that nobody has continued since before.
-func (s *Store) Expire(before time.Time) error {
-	entries, err := fs.ReadDir(s.root.FS(), ".")
-	if err != nil {
-		return fmt.Errorf("unfinished uploads: %w", err)
-	}
-	for _, e := range entries {
-		info, err := e.Info()
-		if err == nil && info.ModTime().Before(before) {
-			_, err = s.removeIdle(e.Name())
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("unfinished uploads: %w", err)
-		}
-	}
-	return nil
 }
 
 // about names the upload that an error is about. nil stays nil.
@@ -252,27 +238,11 @@ type file struct {
 	name  string
 	turn  *turn
 	mine  uint64
-	on    *os.File // nil: nothing has come, and there is none
-}
-
-// open returns how many bytes are here.
-func (f *file) open() (length int64, err error) {
-	on, err := f.store.root.OpenFile(f.name, os.O_WRONLY, 0)
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, err
-	}
-	if length, err = on.Seek(0, io.SeekEnd); err != nil {
-		return 0, errors.Join(err, on.Close())
-	}
-	f.on = on
-	return length, nil
+	on    *os.File // nil until the first write
 }
 
 // write writes a part, if it is still the caller's turn.
-func (f *file) write(b []byte) error {
+func (f *file) write(b []byte, at int64) error {
 	f.turn.mu.Lock()
 	defer f.turn.mu.Unlock()
 	if f.turn.last != f.mine {
@@ -282,13 +252,16 @@ func (f *file) write(b []byte) error {
 		return nil
 	}
 	if f.on == nil {
-		on, err := f.store.create(f.name)
+		on, err := f.store.open(f.name)
 		if err != nil {
 			return err
 		}
 		f.on = on
 	}
-	_, err := f.on.Write(b)
+	_, err := f.on.WriteAt(b, storage.StagedOffset+at)
+	if err == nil && at%storage.SyncEvery+int64(len(b)) >= storage.SyncEvery {
+		return f.on.Sync()
+	}
 	return err
 }
 
@@ -300,9 +273,12 @@ func (f *file) close() error {
 	return errors.Join(f.on.Sync(), f.on.Close())
 }
 
-// create makes the file of a beginning, and drops others if there are too many. Its caller is at it.
-func (s *Store) create(name string) (*os.File, error) {
+// open opens the file of an upload. If it creates the file, it drops others when there are too many. The caller has the turn.
+func (s *Store) open(name string) (*os.File, error) {
 	on, err := s.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return s.root.OpenFile(name, os.O_WRONLY, 0)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -331,15 +307,9 @@ func (s *Store) tooMany() bool {
 // dropLeast drops beginnings that nobody is at until there are an eighth fewer than may be, so that it need not look
 // again soon. Those of which the least has come go first, and of these the oldest.
 func (s *Store) dropLeast() error {
-	entries, err := fs.ReadDir(s.root.FS(), ".")
+	all, err := s.list()
 	if err != nil {
 		return err
-	}
-	all := make([]fs.FileInfo, 0, len(entries))
-	for _, e := range entries {
-		if info, err := e.Info(); err == nil { // else it is gone
-			all = append(all, info)
-		}
 	}
 	slices.SortFunc(all, func(a, b fs.FileInfo) int {
 		return cmp.Or(cmp.Compare(a.Size(), b.Size()), a.ModTime().Compare(b.ModTime()))

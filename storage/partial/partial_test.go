@@ -66,12 +66,12 @@ func TestGoesOnWhereItStopped(t *testing.T) {
 		t.Errorf("the rest: %d bytes, %v", n, err)
 	}
 	full := errors.New("no room at the moment")
-	if err := s.Finish(o, func(io.Reader) error { return full }); !errors.Is(err, full) {
+	if err := s.Finish(o, func(storage.Staged) error { return full }); !errors.Is(err, full) {
 		t.Errorf("finish: %v", err)
 	}
 	length(t, s, o, o.Size) // it is only to be stored again
 	var got []byte
-	err := s.Finish(o, func(r io.Reader) (err error) {
+	err := s.Finish(o, func(r storage.Staged) (err error) {
 		got, err = io.ReadAll(r)
 		return err
 	})
@@ -79,7 +79,7 @@ func TestGoesOnWhereItStopped(t *testing.T) {
 		t.Errorf("finished with %d bytes, %v", len(got), err)
 	}
 	length(t, s, o, 0)
-	if err := s.Finish(o, func(io.Reader) error { return nil }); !errors.Is(err, partial.ErrOffset) {
+	if err := s.Finish(o, func(storage.Staged) error { return nil }); !errors.Is(err, partial.ErrOffset) {
 		t.Errorf("finished twice: %v, want ErrOffset", err)
 	}
 }
@@ -94,7 +94,7 @@ func TestBytesThatAreNotTheBlobsAreForgotten(t *testing.T) {
 	if _, err := s.Append(t.Context(), o, 0, bytes.NewReader(make([]byte, o.Size))); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Finish(o, func(io.Reader) error { return storage.ErrMismatch }); !errors.Is(err, storage.ErrMismatch) {
+	if err := s.Finish(o, func(storage.Staged) error { return storage.ErrMismatch }); !errors.Is(err, storage.ErrMismatch) {
 		t.Errorf("finish: %v", err)
 	}
 	length(t, s, o, 0)
@@ -149,7 +149,7 @@ func TestTheNewestSenderWins(t *testing.T) {
 	if err := <-old; !errors.Is(err, partial.ErrTakenOver) {
 		t.Errorf("the old sender: %v, want ErrTakenOver", err)
 	}
-	err = s.Finish(o, func(r io.Reader) error {
+	err = s.Finish(o, func(r storage.Staged) error {
 		if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, b) {
 			t.Errorf("%d other bytes, %v", len(got), err)
 		}
@@ -209,7 +209,7 @@ func TestNoFileBeforeThereAreBytes(t *testing.T) {
 	}
 	length(t, s, o, 0)
 	empty := partial.Owner{Area: "outputs", Digest: task.Sum(nil)}
-	if err := s.Finish(empty, func(r io.Reader) error { _, err := io.Copy(io.Discard, r); return err }); err != nil {
+	if err := s.Finish(empty, func(r storage.Staged) error { _, err := io.Copy(io.Discard, r); return err }); err != nil {
 		t.Errorf("an empty blob: %v", err)
 	}
 }

@@ -9,6 +9,7 @@ package reserve
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync/atomic"
@@ -103,6 +104,12 @@ func NewStore(inner storage.Blobs, disk *Disk) *Store { return &Store{inner, dis
 
 // Put implements storage.Blobs.
 func (s *Store) Put(ctx context.Context, digest task.Digest, size int64, r io.Reader) error {
+	if staged, ok := r.(storage.Staged); ok { // it has its room, unless it must be copied
+		if err := s.Blobs.Put(ctx, digest, size, staged); !errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+		r = staged.Reader
+	}
 	if size > Piece {
 		return s.putLong(ctx, digest, size, r)
 	}

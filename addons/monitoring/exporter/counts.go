@@ -21,7 +21,7 @@ type counts struct {
 	acks       [protocol.AckRefused + 1]metrics.Counter
 	attempts   metrics.Counter // handed out
 	short      [len(reasons)]metrics.Counter
-	refusals   [protocol.CodeDamaged + 1]metrics.Counter
+	refusals   [protocol.CodeChecking + 1]metrics.Counter
 	otherCodes metrics.Counter
 }
 

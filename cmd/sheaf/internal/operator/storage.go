@@ -67,6 +67,9 @@ func sayStorage(a *app, v *protocol.StorageView) {
 	}
 	a.Say("Programs, inputs, sheaves: %s%s", blobsText(v.Public.Bytes, v.Public.Blobs), quotaText(v.Public.Quota, ""))
 	a.Say("Outputs:                   %s%s", blobsText(v.Outputs.Bytes, v.Outputs.Blobs), quotaText(v.Outputs.Quota, " (half for small outputs, half for large ones)"))
+	if v.Uploads.Blobs > 0 {
+		a.Say("Unfinished uploads:        %s; --reclaim deletes those whose senders are gone", blobsText(v.Uploads.Bytes, v.Uploads.Blobs))
+	}
 	k := v.Scrub
 	a.Say("Checked for damage:        %s, at %s a second; the routine scan has come across %d damaged, %d of them repaired", blobsText(k.Bytes, k.Blobs), quantity.BytesText(k.Pace), k.Damaged, k.Repaired)
 	if len(v.Lost) > 0 {
