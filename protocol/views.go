@@ -44,6 +44,9 @@ type ClusterView struct {
 	// Private reports whether the cluster accepts private jobs.
 	Private bool `json:"supports_private,omitempty"`
 
+	// Joins reports whether the cluster accepts jobs with rules for joining their files.
+	Joins bool `json:"supports_joins,omitempty"`
+
 	// MembersOnly reports whether reading, submitting and volunteering all need an approved account.
 	MembersOnly bool `json:"members_only,omitempty"`
 

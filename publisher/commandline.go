@@ -26,8 +26,9 @@ type CommandLine struct {
 	Inputs  []string
 	Stdin   string
 
-	Split     string // a file or a directory to divide among tasks, in place of parameters
-	ChunkSize uint64 // its lines or files in each task; 0 lets Sheaf choose
+	Split     string  // a file or a directory to divide among tasks, in place of parameters
+	ChunkSize uint64  // its records or files in each task; 0 lets Sheaf choose
+	Header    *uint32 // its first lines, which every task gets; nil for the default
 
 	InputColumns []string // COLUMN or COLUMN=PATH: the columns of Table that name input files
 
@@ -152,6 +153,9 @@ func (c CommandLine) keys() any {
 	}
 	if c.Split != "" {
 		keys["split"] = c.Split
+	}
+	if c.Header != nil {
+		keys["split"] = object{"file": c.Split, "header": *c.Header}
 	}
 	if c.ChunkSize > 0 {
 		keys["chunksize"] = c.ChunkSize

@@ -208,10 +208,10 @@ func (g *Gathering) add(job *JobFolder, i, index uint64, outputs task.OutputList
 			g.files[name].parts = append(g.files[name].parts, taskFile{f, job})
 		case known == nil:
 			g.files[name] = &mergedFile{taskFile: taskFile{f, job}, first: index}
-		case known.Digest == f.Digest:
+		case known.Digest == f.Digest && ruleFor(job.Spec, f.Name) < 0:
 			known.shared = f.Size > 0
 		case known.conflict == nil && job.Spec.Part > 0:
-			known.conflict = conflict(fmt.Sprintf("tasks %d and %d wrote different contents, and only .jsonl, .csv, .tsv, .txt and .npy files can be joined", known.first, index))
+			known.conflict = conflict(fmt.Sprintf("tasks %d and %d each wrote it from their part of the input, and only .jsonl, .csv, .tsv, .txt and .npy files can be joined", known.first, index))
 		case known.conflict == nil:
 			known.conflict = conflict(fmt.Sprintf("tasks %d and %d wrote different contents; tasks cannot share or append to one file, so put the parameters in its name", known.first, index))
 		}
@@ -295,11 +295,18 @@ func (f *mergedFile) copyNew(ctx context.Context, root *os.Root, name string) er
 	return err
 }
 
+// ruleFor returns the index of an output in the job's Joins, or -1.
+func ruleFor(spec *task.JobSpec, name string) int {
+	return slices.IndexFunc(spec.Joins, func(j task.Join) bool { return j.Name == name })
+}
+
 func (f *mergedFile) copy(ctx context.Context, to io.Writer) (unread error) {
 	if f.parts == nil {
 		return f.taskFile.copy(ctx, to)
+	} else if len(f.parts) == 1 {
+		return f.parts[0].copy(ctx, to)
 	}
-	err := join.Write(to, f.parts[0].Name, f.parts[0].job.Spec.Part, func(yield func([]byte) bool) {
+	err := f.parts[0].join(to, func(yield func([]byte) bool) {
 		var part bytes.Buffer
 		for i := 0; i < len(f.parts) && unread == nil; i++ {
 			part.Reset()
@@ -312,6 +319,19 @@ func (f *mergedFile) copy(ctx context.Context, to io.Writer) (unread error) {
 		err = conflict(misfit)
 	}
 	return cmp.Or(unread, err)
+}
+
+// join writes the parts of a file, of which f is the first.
+func (f taskFile) join(to io.Writer, parts join.Parts) error {
+	spec := f.job.Spec
+	if k := ruleFor(spec, f.Name); k >= 0 {
+		return join.Write(to, spec.Joins[k], parts)
+	}
+	rule, err := join.Untested(f.Name, spec.Part, parts)
+	if err != nil {
+		return err
+	}
+	return join.Write(to, rule, parts)
 }
 
 // taskFile is an output in the directory of a fetched job.

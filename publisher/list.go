@@ -32,7 +32,7 @@ type list struct {
 	perTask uint32 // lines of a task, without the header
 	header  []byte // as tasks get it
 	lines   uint32 // of the header
-	isTable bool   // so it is an error if quoted text is split across tasks
+	exact   bool   // tasks get the file's bytes, with nothing removed
 
 	begin, end int64 // of the file: where the lines behind the header begin, and the last one ends
 	returns    bool  // lines end with carriage returns alone
@@ -47,7 +47,7 @@ type listMark struct {
 }
 
 // openList looks at a file before it is cut. The caller closes it.
-func openList(name, path string, perTask, header uint32) (*list, error) {
+func openList(name, path string, perTask, header uint32, exact bool) (*list, error) {
 	if perTask == 0 || perTask > math.MaxUint32-header {
 		return nil, fmt.Errorf("%w: invalid line counts: %d per task and %d in the header", ErrLines, perTask, header)
 	}
@@ -55,7 +55,7 @@ func openList(name, path string, perTask, header uint32) (*list, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &list{name: name, file: f, local: local, perTask: perTask, lines: header, end: local.size}
+	l := &list{name: name, file: f, local: local, perTask: perTask, lines: header, exact: exact, end: local.size}
 	if err := l.look(f); err != nil {
 		l.close()
 		return nil, err
@@ -78,17 +78,26 @@ func (l *list) size() int64 {
 	return l.end - l.begin
 }
 
-func (l *list) look(f io.ReaderAt) error {
-	if l.local.size > task.MaxInputSize {
-		return fmt.Errorf("%w: it is %s; split it into several files and submit a job for each", ErrLines, quantity.Excess(l.local.size, task.MaxInputSize))
+// checkText refuses a file that is too large to split, or whose first bytes show that it is not text.
+func checkText(name string, size int64, head []byte) error {
+	if size > task.MaxInputSize {
+		return fmt.Errorf("%w: it is %s; split it into several files and submit a job for each", ErrLines, quantity.Excess(size, task.MaxInputSize))
 	}
+	if kind, ok := textfile.KindOf(head); ok {
+		return fmt.Errorf("%w: it is %s; %s", ErrLines, kind.Is, kind.Remedy(name))
+	}
+	return nil
+}
+
+// trim finds where the text begins and ends, and how its lines end.
+func (l *list) trim(f io.ReaderAt) error {
 	head := make([]byte, textfile.Head)
 	n, err := f.ReadAt(head, 0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	if kind, ok := textfile.KindOf(head[:n]); ok {
-		return fmt.Errorf("%w: it is %s; %s", ErrLines, kind.Is, kind.Remedy(l.name))
+	if err := checkText(l.name, l.local.size, head[:n]); err != nil {
+		return err
 	}
 	if bytes.HasPrefix(head, []byte("\xef\xbb\xbf")) {
 		l.begin = 3
@@ -96,8 +105,14 @@ func (l *list) look(f io.ReaderAt) error {
 	if l.returns, err = onlyReturns(io.NewSectionReader(f, l.begin, l.end-l.begin)); err != nil {
 		return err
 	}
-	if err := l.leaveEmptyLines(f); err != nil {
-		return err
+	return l.leaveEmptyLines(f)
+}
+
+func (l *list) look(f io.ReaderAt) error {
+	if !l.exact {
+		if err := l.trim(f); err != nil {
+			return err
+		}
 	}
 	if l.lines > 0 && l.size() > 0 { // an empty list is refused as that
 		if err := l.takeHeader(f); err != nil {
@@ -290,7 +305,7 @@ func (t *listText) Close() error { return t.file.Close() }
 func (l *list) blobs(ctx context.Context, count counter) (x *LineIndex, all []Blob, notes []string, err error) {
 	var pages []Blob
 	text := l.reader(io.TeeReader(pace.Interruptible(ctx, io.NewSectionReader(l.file, l.begin, l.size())), count), listMark{file: l.begin})
-	text.notes = &listNotes{header: uint64(l.lines), perTask: uint64(l.perTask)}
+	text.notes = &listNotes{}
 	if len(l.header) > 0 {
 		text.notes.add(l.header)
 	}
@@ -309,9 +324,9 @@ func (l *list) blobs(ctx context.Context, count counter) (x *LineIndex, all []Bl
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	x, notes = (*LineIndex)(made), text.notes.texts(l.name)
-	if n := text.notes; l.isTable && n.to > 0 {
-		return nil, nil, nil, fmt.Errorf("%w: the cell in lines %d to %d would be split across tasks; remove the line breaks inside cells, or convert the table to JSON lines", ErrLines, n.from, n.to)
+	x = (*LineIndex)(made)
+	if !l.exact {
+		notes = text.notes.texts(l.name)
 	}
 	if text.at.file != l.end {
 		return nil, nil, nil, fmt.Errorf("%w: it was originally %d bytes", ErrFileChanged, l.local.size)

@@ -81,10 +81,10 @@ func TestLists(t *testing.T) {
 		{"both kinds of ends", "1\r2\n3\r\n", "per_task: 1", []string{"1\r2\n", "3\n"}, "list.csv: line 1 contains a carriage return"},
 		{"Windows-1252", "id\n1,J\xf6rg\n", "per_task: 1", []string{"id\n", "1,J\xf6rg\n"}, "list.csv: line 2 is not valid UTF-8"},
 		{"half a character at the end", "id\n\xc3", "per_task: 1", []string{"id\n", "\xc3"}, "line 2 is not valid UTF-8"},
-		{"a quoted text that is cut", "1,\"first\nsecond\",x\n2,\"b\",y\n", "per_task: 1", []string{"1,\"first\n", "second\",x\n", "2,\"b\",y\n"}, "the quoted text in lines 1 to 2 is split across tasks;"},
-		{"more of them", "h\n\"a\nb\"\n\"c\n\"\"d\"\n", "per_task: 1, header: 1", []string{"h\n\"a\n", "h\nb\"\n", "h\n\"c\n", "h\n\"\"d\"\n"}, "in lines 2 to 3 is split across tasks, and so are 1 more"},
-		{"one that is whole", "1,\"a\nb\"\n2,x\n", "per_task: 2", []string{"1,\"a\nb\"\n", "2,x\n"}, ""},
-		{"quotes that are none of CSV", "\"Oh\nno\" he said, \"5\"\n6\" long\n[\"a\",\n\"b\"]", "per_task: 1", []string{"\"Oh\n", "no\" he said, \"5\"\n", "6\" long\n", "[\"a\",\n", "\"b\"]"}, ""},
+		{"a quoted text that is cut", "1,\"first\nsecond\",x\n2,\"b\",y\n", "per_task: 1", []string{"1,\"first\n", "second\",x\n", "2,\"b\",y\n"}, "has several lines, which may go to different tasks"},
+		{"more of them", "h\n\"a\nb\"\n\"c\n\"\"d\"\n", "per_task: 1, header: 1", []string{"h\n\"a\n", "h\nb\"\n", "h\n\"c\n", "h\n\"\"d\"\n"}, `the row "\"a\nb\"" has several lines`},
+		{"one that is whole", "1,\"a\nb\"\n2,x\n", "per_task: 2", []string{"1,\"a\nb\"\n", "2,x\n"}, "has several lines"},
+		{"quotes that are none of CSV", "6\" long\n[\"a\",\n\"b\"]", "per_task: 1", []string{"6\" long\n", "[\"a\",\n", "\"b\"]"}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p, got, err := planList(t, c.text, c.split)

@@ -10,30 +10,12 @@ import (
 // listNotes look at the text of a list as it passes, without the headers of tasks but the first, for what a program may
 // not expect. Lines count from 1, as in the file.
 type listNotes struct {
-	header, perTask uint64
-	lines           uint64 // that are complete
+	lines uint64 // that are complete
 
 	notText uint64 // the first line that is not UTF-8
 	begun   []byte // a character that the last piece ended in
 	returns uint64 // the first line with a carriage return in its middle
-
-	last   byte // of the text so far
-	quote  quoteState
-	opened uint64 // the line in which the quoted text begins
-	cut    uint64 // the last line of it behind which a task ends; 0: none does
-	from   uint64 // the first quoted text that is cut: its lines
-	to     uint64
-	more   int // others that are
 }
-
-// quoteState is where a text stands that may be CSV.
-type quoteState byte
-
-const (
-	unquoted quoteState = iota
-	quoted
-	behindQuote // a second one is a quote in the text, and anything but the field's end shows that this is no CSV
-)
 
 func (n *listNotes) add(b []byte) {
 	if n.returns == 0 && b[0] == '\r' { // they come alone
@@ -42,9 +24,7 @@ func (n *listNotes) add(b []byte) {
 	if n.notText == 0 {
 		n.checkText(b)
 	}
-	for len(b) > 0 {
-		b = n.quotes(b)
-	}
+	n.lines += uint64(bytes.Count(b, []byte{'\n'}))
 }
 
 // checkText looks for bytes that are not UTF-8. A piece may end within a character.
@@ -85,103 +65,17 @@ func (n *listNotes) checkText(b []byte) {
 	}
 }
 
-// quotes follows quoted text up to the next quote, and returns the rest. Only an end of a field ends it.
-func (n *listNotes) quotes(b []byte) []byte {
-	if n.quote == behindQuote {
-		switch {
-		case b[0] == '"':
-			n.quote = quoted
-			return b[1:]
-		case n.cut > 0 && endsField(b[0]):
-			n.tell()
-		}
-		n.quote = unquoted
-	}
-	i := bytes.IndexByte(b, '"')
-	if rest, ok := n.wholeLine(b, i); ok {
-		return rest
-	}
-	part := b
-	if i >= 0 {
-		part = b[:i]
-	}
-	if n.quote == quoted {
-		n.follow(part)
-	} else {
-		n.lines += uint64(bytes.Count(part, []byte{'\n'}))
-	}
-	if len(part) > 0 {
-		n.last = part[len(part)-1]
-	}
-	if i < 0 {
-		return nil
-	}
-	switch {
-	case n.quote == quoted:
-		n.quote = behindQuote
-	case n.last == 0 || endsField(n.last):
-		n.quote, n.opened, n.cut = quoted, n.lines+1, 0
-	}
-	n.last = '"'
-	return b[i+1:]
-}
-
-// wholeLine passes a line with an even number of quotes, the first of them at i: what is quoted in it ends in it. That
-// is most of them, and faster than to look at each quote.
-func (n *listNotes) wholeLine(b []byte, i int) (rest []byte, ok bool) {
-	if i < 0 || n.quote != unquoted || n.last != 0 && n.last != '\n' && bytes.IndexByte(b[:i], '\n') < 0 {
-		return b, false
-	}
-	line := bytes.IndexByte(b[i:], '\n')
-	if line < 0 || bytes.Count(b[i:i+line], []byte{'"'})%2 != 0 {
-		return b, false
-	}
-	n.lines += uint64(bytes.Count(b[:i+line+1], []byte{'\n'}))
-	n.last = '\n'
-	return b[i+line+1:], true
-}
-
-func (n *listNotes) follow(part []byte) {
-	for range bytes.Count(part, []byte{'\n'}) {
-		n.lines++
-		if n.lines == n.header || n.lines > n.header && (n.lines-n.header)%n.perTask == 0 {
-			n.cut = n.lines
-		}
-	}
-}
-
-// tell keeps a quoted text that is cut.
-func (n *listNotes) tell() {
-	if n.to > 0 {
-		n.more++
-		return
-	}
-	n.from, n.to = n.opened, n.lines+1
-}
-
-func endsField(c byte) bool { return c == ',' || c == ';' || c == '\t' || c == '|' || c == '\n' }
-
 // texts are the notes, for people, once all was read; name is the file's.
 func (n *listNotes) texts(name string) (list []string) {
 	add := func(format string, args ...any) { list = append(list, name+": "+fmt.Sprintf(format, args...)) }
 	if len(n.begun) > 0 && n.notText == 0 {
 		n.notText = n.lines + 1
 	}
-	if n.quote == behindQuote && n.cut > 0 {
-		n.tell()
-	}
 	if n.notText > 0 {
 		add("line %d is not valid UTF-8 and is passed to the program unchanged; if your program expects UTF-8, save the file in that encoding", n.notText)
 	}
 	if n.returns > 0 {
 		add("line %d contains a carriage return, which is passed to the program; if it is meant as a line break, save the file with consistent line endings", n.returns)
-	}
-	if n.to > 0 {
-		more := ""
-		if n.more > 0 {
-			more = fmt.Sprintf(", and so are %d more", n.more)
-		}
-		add("the quoted text in lines %d to %d is split across tasks%s; if this is CSV, put each record on a single line", n.from, n.to, more)
 	}
 	return list
 }
@@ -235,7 +129,7 @@ func (r *listReader) piece(b []byte) (int, error) {
 			continue
 		}
 		switch first := r.have[0]; {
-		case first == '\r':
+		case first == '\r' && !r.list.exact:
 			r.returns++
 			r.have, r.at.file = r.have[1:], r.at.file+1
 		case first != '\n' && r.returns > 0:
@@ -278,7 +172,7 @@ func (r *listReader) take(b []byte) int {
 			part = part[:line]
 		}
 	}
-	if i := bytes.IndexByte(part, '\r'); i >= 0 {
+	if i := bytes.IndexByte(part, '\r'); i >= 0 && !r.list.exact {
 		part = part[:i]
 	}
 	if line > 0 && len(part) == line {

@@ -24,7 +24,11 @@ func ImageAdvice(spec *task.JobSpec, level uint8, stderr string) string {
 // LimitAdvice names the limit that a failed task has reached and the setting that raises it, or returns "". message is
 // the task's standard error, or the reason why it has no result.
 func LimitAdvice(spec *task.JobSpec, level uint8, exit task.Exit, message string) string {
-	return overrun.Find(spec.LimitsOf(level), spec.MeterOf(level), exit, message).Advice(level > 0)
+	advice := overrun.Find(spec.LimitsOf(level), spec.MeterOf(level), exit, message).Advice(level > 0)
+	if advice != "" && level == 0 && spec.Part > 1 {
+		advice += " A lower chunksize gives each task less to do, and fewer files to write."
+	}
+	return advice
 }
 
 // ResubmitAdvice is like JobFile.ImportAdvice, for a job on a cluster whose job file is not at hand.

@@ -27,8 +27,10 @@ type Trial struct {
 	Lost    bool // the task ended before its last call did; without calls, it failed
 
 	// These are set only for a task without calls.
-	Memory     uint64 // the most that it had, in bytes
-	Diagnostic string // the start of its standard error
+	Exit       task.Exit // 0 in a lost trial means that this machine could not run the task to its end
+	Memory     uint64    // the most that it had, in bytes
+	Diagnostic string    // the start of its standard error, or the end if it failed
+	Contents   [][]byte  // of Outputs, if the plan wants them
 }
 
 // TryTask runs the only task of a plan on this machine.

@@ -28,6 +28,8 @@ type Plan struct {
 	Strict   bool     // the job file chose a bound; see protocol.Refereeing
 	Warnings []string // what its author should know of the job file and the others, for people
 
+	WantsContents bool // it is a trial, and the planner needs Trial.Contents
+
 	Environment *Environment // nil unless one was built
 	Models      []Package    // with the start of each one's commit as its version
 
@@ -156,8 +158,9 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 		}
 	}
 	if pl.whole != nil {
-		err = pl.planParts(ctx, p, lines, count)
+		err = pl.planParts(ctx, p, lines, tell)
 	} else if lines != nil {
+		pl.warnOfCells(ctx, p, lines)
 		err = pl.planLines(ctx, p, lines, count)
 	}
 	if err != nil {
@@ -298,11 +301,11 @@ func ship(what, path string, p *Program) shipped {
 
 // openLines looks at the file that is split by its lines, if there is one.
 func (pl *planner) openLines() (*list, error) {
-	if pl.Split.Kind != task.SplitLines {
+	if pl.Split.Kind != task.SplitLines || pl.whole != nil && pl.models.Engine == "" { // see planRecords
 		return nil, nil
 	}
 	l := &pl.Split.Lines
-	text, err := openList(l.File, pl.local(l.File), l.PerTask, l.Header)
+	text, err := openList(l.File, pl.local(l.File), l.PerTask, l.Header, false)
 	if err != nil {
 		return nil, pl.fileError("split.lines.file", l.File, err)
 	}

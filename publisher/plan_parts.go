@@ -1,13 +1,11 @@
 package publisher
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,18 +15,22 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/publisher/join"
 	"github.com/sheafgrid/sheaf/publisher/params"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // With split: PATH, each task finds a part of a file or a directory under the path of the whole. The items of the whole
-// are its lines or its files.
+// are its records or its files.
 
 // whole is the file or directory of such a split.
 type whole struct {
 	name    string      // as written
 	files   []InputFile // nil unless it is a directory
 	perTask uint64      // 0 lets Sheaf choose
+	unit    string      // what messages call its items
+	header  []byte      // as tasks get it, once the file has been read
+	guessed bool        // its first line is taken for a header only because of its name
 }
 
 // whole reads split: PATH, or its long form. The result has a single task, until Plan has chosen the size of the parts.
@@ -38,7 +40,7 @@ func (r *yamlReader) whole(n *yaml.Node, f *JobFile) SplitFile {
 		k = r.Keys("split", n, "file", "path", "header")
 	}
 	name := r.file("split", k["file"], "requests.jsonl")
-	f.whole = &whole{name: name}
+	f.whole = &whole{name: name, unit: "line"}
 	in := InputFile{Path: r.Text("split.path", k["path"], "requests.jsonl"), File: name}
 	below := name
 	if !filepath.IsLocal(name) {
@@ -50,12 +52,15 @@ func (r *yamlReader) whole(n *yaml.Node, f *JobFile) SplitFile {
 	in.Path = cmp.Or(in.Path, filepath.Base(f.local(name)))
 	if !fsutil.IsDir(f.local(name)) {
 		lines := LinesFile{Path: in.Path, File: name, PerTask: math.MaxInt32}
-		if isTable(name) {
-			lines.Header = 1
+		if join.IsTable(unzipped(name)) {
+			lines.Header, f.whole.guessed = 1, k["header"] == nil
 		}
 		lines.Header = uint32(r.unsigned("split.header", k["header"], uint64(lines.Header), 0, 1000, "0"))
 		r.Lines["split.lines.file"], f.inputKeys["split.lines.file"] = n.Line, "split"
 		return SplitFile{Kind: task.SplitLines, Lines: lines}
+	}
+	if k["header"] != nil {
+		r.Fail(k["header"], "split: %s is a directory, which has no header", clip(name))
 	}
 	files, notes, err := f.filesUnder(in, nil, 0, maxInputEntries)
 	if err != nil {
@@ -65,15 +70,11 @@ func (r *yamlReader) whole(n *yaml.Node, f *JobFile) SplitFile {
 	slices.SortFunc(files, func(a, b InputFile) int {
 		return slices.Compare(strings.Split(a.Path, "/"), strings.Split(b.Path, "/"))
 	})
-	f.whole.files = files
+	f.whole.files, f.whole.unit = files, "file"
 	if !slices.IsSortedFunc(files, byPath) {
 		r.Doubt(n, "split: these paths sort differently as text; to keep the rows in order, sort them one directory at a time, as Python does with Path objects")
 	}
 	return SplitFile{Kind: task.SplitRange, Range: task.Range{To: 1, Step: 1}}
-}
-
-func isTable(name string) bool {
-	return slices.Contains([]string{".csv", ".tsv"}, strings.ToLower(filepath.Ext(name)))
 }
 
 // isSplit reports whether a file is the whole, or lies in it. If it were an input too, every task could read all of it.
@@ -82,36 +83,76 @@ func (f *JobFile) isSplit(in InputFile) bool {
 }
 
 // planParts divides the whole among tasks. Everything else must have been planned, so that they can be tried.
-func (pl *planner) planParts(ctx context.Context, p *Plan, lines *list, count counter) error {
+func (pl *planner) planParts(ctx context.Context, p *Plan, requests *list, tell func(read, all int64)) error {
 	p.Spec.Part = 1 // until it has been chosen
-	if lines == nil {
-		return pl.planFiles(ctx, p, count)
+	switch {
+	case pl.whole.files != nil:
+		return pl.planFiles(ctx, p, tell)
+	case requests == nil:
+		return pl.planRecords(ctx, p, tell)
 	}
-	sample, err := lines.sample(ctx)
+	if err := pl.checkRequests(ctx, p, requests); err != nil {
+		return err
+	}
+	r := records{path: pl.Split.Lines.Path}
+	s, err := r.sample(r.divide(requests.body(ctx)))
 	if err != nil {
 		return pl.fileError("split", pl.whole.name, err)
 	}
-	if pl.models.Engine != "" {
-		if err := pl.checkRequests(ctx, p, lines); err != nil {
-			return err
-		}
-	}
-	size, err := pl.partSize(ctx, p, sample.count, MaxLineRange/2/(1+uint64(lines.size())/max(1, sample.count)), func(trial *Plan, n uint64) (task.Input, error) {
-		return trial.memoryInput(pl.Split.Lines.Path, slices.Concat(lines.header, bytes.Join(spread(sample.lines, n), nil))), nil
-	})
-	if err != nil {
+	if err := s.choosePart(ctx, pl, p, math.MaxInt32); err != nil {
 		return err
 	}
-	p.Spec.Part = min(size, math.MaxInt32)
-	lines.perTask, lines.isTable = uint32(p.Spec.Part), isTable(lines.name)
-	return pl.planLines(ctx, p, lines, count)
+	requests.perTask = uint32(p.Spec.Part)
+	return pl.planLines(ctx, p, requests, counting(requests.size(), tell))
+}
+
+// counting returns a counter for one pass over so many bytes.
+func counting(all int64, tell func(read, all int64)) counter {
+	read := int64(0)
+	return func(n int) {
+		read += int64(n)
+		tell(min(read, all), all)
+	}
+}
+
+// sample has what trials need to know about the items of a whole.
+type sample[T any] struct {
+	first  []T // the first items
+	spaced []T // evenly spaced items
+	count  uint64
+	input  func(trial *Plan, items []T) (task.Input, error) // adds a part with these items
+
+	// Any fit consecutive items have room in a task, because they lie in two neighbouring runs that each fill at most half.
+	fit      uint64
+	run      uint64
+	runBytes int64
+}
+
+// add counts an item. A task has room for so many bytes.
+func (s *sample[T]) add(size, room int64) {
+	s.runBytes += size
+	if s.runBytes > room/2 {
+		s.fit = min(s.fit, max(1, s.run))
+		s.run, s.runBytes = 0, size
+	}
+	s.run++
+	s.count++
+}
+
+// choosePart sets the number of items in each task.
+func (s *sample[T]) choosePart(ctx context.Context, pl *planner, p *Plan, most uint64) error {
+	size, err := pl.partSize(ctx, p, s.count, min(s.fit, most), func(trial *Plan, n uint64) (task.Input, error) {
+		return s.input(trial, spread(s.spaced, n))
+	})
+	p.Spec.Part = min(size, most)
+	return err
 }
 
 // maxPart is the most bytes that Sheaf puts into a part of a directory, unless a single file is larger.
 const maxPart = 256 << 20
 
-// planFiles gives each task an archive of its files, in the only column of a table.
-func (pl *planner) planFiles(ctx context.Context, p *Plan, count counter) error {
+// planFiles gives each task an archive of its files.
+func (pl *planner) planFiles(ctx context.Context, p *Plan, tell func(read, all int64)) error {
 	files := pl.whole.files
 	if p.Spec.Setup.OrZero().Archive != "" {
 		return pl.fail("split", "a job that splits a directory can have only %d other input files; pack some into a zip file", task.MaxInputs)
@@ -126,33 +167,59 @@ func (pl *planner) planFiles(ctx context.Context, p *Plan, count counter) error 
 	setup := p.Spec.Setup.OrZero()
 	setup.Archive = archivePath
 	p.Spec.Setup, p.optionalSetup = &setup, false
-	items := uint64(len(files))
-	size, err := pl.partSize(ctx, p, items, min(task.MaxArchiveFiles, maxPart*items/uint64(total+1)), func(trial *Plan, n uint64) (task.Input, error) {
-		a, err := pl.archive(ctx, spread(files, n), 0, func(int) {})
+	room := maxTaskInputs - p.Spec.InputBytes()
+	s := sample[InputFile]{first: files, spaced: files, fit: maxPart * uint64(len(files)) / uint64(total+1)}
+	s.input = func(trial *Plan, files []InputFile) (task.Input, error) {
+		a, err := pl.archive(ctx, files, 0, func(int) {})
 		return trial.input(archivePath, a), err
-	})
-	if err != nil {
+	}
+	for _, in := range files {
+		info, err := os.Stat(pl.local(in.File))
+		if err != nil {
+			return pl.fileError("split", in.File, err)
+		}
+		if info.Size() > room {
+			return pl.fail("split", "%s takes %s for a task; divide it into smaller files", clip(in.File), quantity.Excess(info.Size(), room))
+		}
+		s.add(info.Size(), room)
+	}
+	if err := s.plan(ctx, pl, p, task.MaxArchiveFiles); err != nil {
 		return err
 	}
-	rows := params.NewTable([]string{"files"})
-	rows.Columns[0].Input = archivePath
-	var blobs []Blob
-	p.Spec.Part = min(size, task.MaxArchiveFiles)
+	var parts []partBlob
+	count := counting(total, tell)
 	for part := range slices.Chunk(files, int(p.Spec.Part)) {
 		a, err := pl.archive(ctx, part, 0, count)
 		if err != nil {
 			return err
 		}
 		names := strings.Join(slices.Compact([]string{part[0].Path, part[len(part)-1].Path}), " to ")
-		if room := maxTaskInputs - p.Spec.InputBytes(); a.Size > room {
+		if a.Size > room {
 			return pl.fail("split", "%s: the task's files take %s; lower chunksize, or use smaller files", names, quantity.Excess(a.Size, room))
 		}
-		rows.Add([]string{task.Cell{Blob: a.Digest, Size: a.Size, Name: clip(names)}.String()})
-		blobs = append(blobs, a.Blob)
+		parts = append(parts, partBlob{a.Blob, clip(names)})
 	}
-	err = rows.SealFiles()
+	return p.addParts(pl.whole.name, task.Column{Name: "files", Input: archivePath}, parts)
+}
+
+// partBlob is a task's part of the whole, with the name that tables show.
+type partBlob struct {
+	Blob
+	name string
+}
+
+// addParts gives each task one blob, in the only column of a table.
+func (p *Plan) addParts(whole string, column task.Column, parts []partBlob) error {
+	rows := params.NewTable([]string{column.Name})
+	rows.Columns[0].Input = column.Input
+	var blobs []Blob
+	for _, part := range parts {
+		rows.Add([]string{task.Cell{Blob: part.Digest, Size: part.Size, Name: part.name}.String()})
+		blobs = append(blobs, part.Blob)
+	}
+	err := rows.SealFiles()
 	p.Spec.Split = task.Split{Kind: task.SplitTable, Table: &rows.Table}
-	p.addPages(pl.whole.name, &rows)
+	p.addPages(whole, &rows)
 	p.add(blobs...)
 	return err
 }
@@ -166,34 +233,9 @@ func spread[T any](items []T, n uint64) (some []T) {
 	return some
 }
 
-// lineSample has evenly spaced lines of a list.
-type lineSample struct {
-	lines [][]byte
-	count uint64 // of all lines, without the header
-}
-
 // body returns the lines behind the header, as tasks get them.
 func (l *list) body(ctx context.Context) io.Reader {
 	plain := *l
 	plain.header = nil
 	return plain.reader(pace.Interruptible(ctx, io.NewSectionReader(l.file, l.begin, l.size())), listMark{})
-}
-
-// sample reads the whole list once. Whenever it has too many lines, it drops every other one.
-func (l *list) sample(ctx context.Context) (s lineSample, err error) {
-	text := bufio.NewScanner(l.body(ctx))
-	text.Buffer(nil, MaxLineRange)
-	for stride, size := uint64(1), 0; text.Scan(); s.count++ {
-		if s.count%stride != 0 {
-			continue
-		}
-		s.lines, size = append(s.lines, append(bytes.Clone(text.Bytes()), '\n')), size+len(text.Bytes())
-		if len(s.lines) > 2*maxTried || size > MaxLineRange/2 {
-			s.lines, stride, size = spread(s.lines, uint64(len(s.lines)+1)/2), 2*stride, size/2
-		}
-	}
-	if errors.Is(text.Err(), bufio.ErrTooLong) {
-		return s, errors.New("a line is longer than " + quantity.BytesText(MaxLineRange))
-	}
-	return s, text.Err()
 }

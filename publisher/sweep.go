@@ -21,7 +21,8 @@ func (p *Plan) continuing(row *table.Row) *Plan {
 	next.Blobs = slices.Clone(p.Blobs)
 	s := &next.Spec
 	s.Name, s.Seed, s.Reuse, s.Continues = old.Name, old.Seed, old.Reuse, cmp.Or(old.Continues, row.Job)
-	s.Reduce, s.Only, s.Part, next.unpacked = nil, nil, old.Part, nil
+	s.Reduce, s.Only, next.unpacked = nil, nil, nil
+	s.Part, s.Joins = old.Part, old.Joins
 	return &next
 }
 

@@ -83,6 +83,10 @@ type JobSpec struct {
 	// write are to be joined. Otherwise it is 0.
 	Part uint64 `msgpack:"t,omitempty" since:"4"`
 
+	// Joins say how some of those files are joined. If a file's format cannot be joined, its entry says that no task's
+	// copy is the whole. They have no effect on tasks or their results.
+	Joins []Join `msgpack:"J,omitempty" since:"5"`
+
 	// Columns names the values that tasks print without names, for tables. It has no effect on tasks or their results.
 	Columns []string `msgpack:"h,omitempty" since:"4"`
 
@@ -193,7 +197,7 @@ func (s *JobSpec) Mistakes() iter.Seq[error] {
 			func() error { return validateArgs("args", s.Args, s.Split.placeholders()) },
 			func() error { return s.Prove.validate(s) },
 			func() error { return s.Compare.validate(s) },
-			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup, s.validateWorkspace, s.validateSites, s.validateBOINC, s.validatePrivacy,
+			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup, s.validateWorkspace, s.validateSites, s.validateBOINC, s.validatePrivacy, s.validateJoins,
 		} {
 			if err := part(); err != nil && !yield(err) {
 				return

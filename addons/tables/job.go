@@ -22,8 +22,9 @@ type JobFlags struct {
 	Module    bool        `short:"m" help:"FILE is the name of a Python module or package, to be started as by python -m."`
 	Table     string      `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
 	Input     []string    `help:"For a program: an input file or directory. Can be repeated." sep:"none" placeholder:"FILE"`
-	Split     string      `help:"For a program: divide a file among tasks by lines, or a directory by files. Each task finds its part under the same path." placeholder:"PATH"`
-	Chunksize uint64      `help:"With --split: how many lines or files each task gets. Default: chosen by trying the program on samples." placeholder:"N" rare:""`
+	Split     string      `help:"For a program: divide a file among tasks by lines or records, or a directory by files. Each task finds its part under the same path." placeholder:"PATH"`
+	Chunksize uint64      `help:"With --split: how many lines, records or files each task gets. Default: chosen by trying the program on samples." placeholder:"N" rare:""`
+	Header    *uint32     `help:"With --split: how many lines at the top of the file every task gets. Default: 1 for .csv and .tsv files, and otherwise 0." placeholder:"N" rare:""`
 	Stdin     string      `help:"For a program: a file that it reads as standard input." placeholder:"FILE" rare:""`
 
 	InputColumn []string `help:"For a program: a column of --table that names an input file for each task, which finds it at /in/PATH. Can be repeated." sep:"none" placeholder:"COLUMN[=PATH]" rare:""`
@@ -49,6 +50,9 @@ func (f *JobFlags) Load(a *app, python cpython.Tools) (chain *publisher.ChainFil
 	}
 	if f.Chunksize > 0 && f.Split == "" && !software.IsRequests(f.File) {
 		return nil, terminal.Usagef("--chunksize applies only to --split; in a job file, set the key chunksize")
+	}
+	if f.Header != nil && f.Split == "" {
+		return nil, terminal.Usagef("--header applies only to --split; in a job file, write split: {file: PATH, header: N}")
 	}
 	switch described := len(f.Args)+len(f.Input)+len(f.InputColumn)+len(f.Package) > 0 || f.Table != "" || f.Split != "" || f.Stdin != "" || f.Runtime != ""; {
 	case described && !f.Module && IsJobFile(f.File):
@@ -94,7 +98,7 @@ func (f *JobFlags) program(a *app, python cpython.Tools) (*publisher.JobFile, er
 	args, flags := f.Args.split()
 	c := publisher.CommandLine{
 		Program: f.File, Args: args, Flags: flags, Table: f.Table, Inputs: f.Input, InputColumns: f.InputColumn, Stdin: f.Stdin, Packages: f.Package, Runtime: f.Runtime,
-		Split: f.Split, ChunkSize: f.Chunksize,
+		Split: f.Split, ChunkSize: f.Chunksize, Header: f.Header,
 		Env: f.Env, Mkdir: f.Dirs(), Out: f.OutDir, Requirements: f.Wanted(), Invocation: a.Args, Python: python,
 	}
 	if f.Module {

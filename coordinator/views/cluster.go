@@ -24,6 +24,7 @@ func (s *Reader) ClusterView() protocol.ClusterView {
 		v.Image2, v.Sites = v.Setup, v.Setup
 		v.Samples, v.StrictImages = allKnow(st, 4), allKnow(st, 5)
 		v.Logs, v.Private, v.MembersOnly = v.Samples, v.Samples, st.Cluster().MembersOnly
+		v.Joins = allKnow(st, 5)
 		agreed := st.Cluster().Partners
 		v.Partners, v.PartnersVersion, v.Closing = len(agreed.Partners), agreed.Version, agreed.Closing
 	})

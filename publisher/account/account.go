@@ -239,6 +239,9 @@ func (a *Account) provide(ctx context.Context, project string, blobs *[]publishe
 	if err := a.fit(ctx, needsSetup, say, jobs); err != nil {
 		return err
 	}
+	if err := a.requireJoins(ctx, jobs); err != nil {
+		return err
+	}
 	if notice := a.ClosingNotice(ctx); notice != "" {
 		a.Config.Logger.Warn(notice)
 	}

@@ -103,6 +103,17 @@ func (a *Account) fit(ctx context.Context, needsSetup bool, say sayFunc, jobs []
 	return nil
 }
 
+// requireJoins refuses a cluster that could not keep a job's rules for joining, without which gathering might be wrong.
+func (a *Account) requireJoins(ctx context.Context, jobs []*task.JobSpec) error {
+	if !slices.ContainsFunc(jobs, func(job *task.JobSpec) bool { return job.Joins != nil }) {
+		return nil
+	}
+	if cluster, err := a.View(ctx); err != nil || cluster.Joins {
+		return err
+	}
+	return errors.New("the cluster does not support joining the files of a split job safely yet; ask its operator to upgrade it, or use sheaf job run")
+}
+
 // fitPacking unpacks a job if the cluster is too old for packed tasks. The calls have the same results either way.
 func (a *Account) fitPacking(ctx context.Context, plan *publisher.ChainPlan, say sayFunc) error {
 	if job := plan.Job(); job == nil || !job.Spec.Packed() {

@@ -1,19 +1,20 @@
-// Package join concatenates the parts of a file that the tasks of a job have written.
+// Package join concatenates the parts of a file that the tasks of a job have written, and tests on a sample whether that
+// gives the file which the whole input would give.
 package join
 
 import (
 	"bytes"
-	"encoding/csv"
 	"fmt"
 	"io"
 	"iter"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/sheafgrid/sheaf/task"
 )
 
-// Parts yields the contents of each part in order, and can do so more than once. No part is empty.
+// Parts yields the contents of each part in order, and can do so more than once.
 type Parts = iter.Seq[[]byte]
 
 // Misfit is the reason why some parts do not make a whole.
@@ -21,79 +22,121 @@ type Misfit string
 
 func (m Misfit) Error() string { return string(m) }
 
+func misfit(format string, args ...any) error { return Misfit(fmt.Sprintf(format, args...)) }
+
 // Can reports whether Write knows the format of a file with this name.
-func Can(name string) bool {
-	return slices.Contains([]string{".jsonl", ".ndjson", ".csv", ".tsv", ".txt", ".npy"}, strings.ToLower(path.Ext(name)))
+func Can(name string) bool { return hasExt(name, ".jsonl", ".ndjson", ".csv", ".tsv", ".txt", ".npy") }
+
+// IsTable reports whether a name is that of a CSV or TSV file.
+func IsTable(name string) bool { return hasExt(name, ".csv", ".tsv") }
+
+func hasExt(name string, exts ...string) bool {
+	return slices.Contains(exts, strings.ToLower(path.Ext(name)))
 }
 
-// Write joins the parts of a file for which Can is true. Each task but the last was given that many items.
-func Write(w io.Writer, name string, items uint64, parts Parts) (err error) {
-	header := 0
-	switch strings.ToLower(path.Ext(name)) {
-	case ".npy":
+// Write joins the parts of a file. Every part must have the header that the rule describes.
+func Write(w io.Writer, rule task.Join, parts Parts) error {
+	if hasExt(rule.Name, ".npy") {
 		return arrays(w, parts)
-	case ".csv":
-		header, err = sharedHeader(parts, ',', items)
-	case ".tsv":
-		header, err = sharedHeader(parts, '\t', items)
 	}
-	if err != nil {
-		return err
-	}
-	first := true
-	for part := range parts {
-		if !first {
-			part = bytes.TrimPrefix(part[min(header, len(part)):], []byte(byteOrderMark))
-		}
-		if first = false; len(part) > 0 && !bytes.HasSuffix(part, []byte("\n")) {
-			part = append(slices.Clip(part), '\n')
-		}
-		if _, err := w.Write(part); err != nil {
-			return err
-		}
-	}
-	return nil
+	t := text{rule: rule}
+	return t.write(w, parts)
 }
 
 const byteOrderMark = "\ufeff"
 
-// sharedHeader returns the length of the header that all tables start with, or 0 if they have none. Tables may also start
-// with equal data. Most programs write a row for each item, so the number of rows tells the two apart.
-func sharedHeader(parts Parts, separator rune, items uint64) (length int, _ error) {
-	var columns []string
-	var sizes []uint64
-	shared := true
-	for part := range parts {
-		r := csv.NewReader(bytes.NewReader(part))
-		r.Comma, r.LazyQuotes, r.FieldsPerRecord = separator, true, -1
-		row, err := r.Read()
-		if err != nil { // it has only empty lines, since nothing else is an error with these settings
-			shared = false
-			continue
-		}
-		if columns == nil {
-			length, columns = int(r.InputOffset()), row
-		}
-		shared = shared && slices.Equal(row, columns)
-		if len(row) != len(columns) || !slices.Equal(row, columns) && !areNumbers(row) && slices.Equal(slices.Sorted(slices.Values(row)), slices.Sorted(slices.Values(columns))) {
-			return 0, Misfit(fmt.Sprintf("one task's table starts with %.60q, and another's with %.60q; give all parts the same columns", strings.Join(columns, ","), strings.Join(row, ",")))
-		}
-		rows := uint64(0)
-		for ; err == nil; rows++ {
-			_, err = r.Read()
-		}
-		sizes = append(sizes, rows)
-	}
-	full := slices.Compact(sizes[:max(1, len(sizes))-1])
-	if !shared || slices.Equal(full, []uint64{items}) || areNumbers(columns) && !slices.Equal(full, []uint64{items + 1}) {
-		return 0, nil
-	}
-	return length, nil
+// isBlank reports whether a part has no text. pandas writes a table without columns as a line break, or as "".
+func isBlank(part []byte) bool {
+	return len(bytes.Trim(part, " \r\n\""+byteOrderMark)) == 0
 }
 
-func areNumbers(row []string) bool {
-	return !slices.ContainsFunc(row, func(cell string) bool {
-		_, err := strconv.ParseFloat(strings.TrimSpace(cell), 64)
-		return err != nil
-	})
+// text is a file of lines that is being joined.
+type text struct {
+	rule   task.Join
+	sorted bool // a table's columns are written in alphabetical order
+
+	first   *piece
+	columns []string // of all parts
+	rewrite bool     // the parts' columns differ
+	comma   rune
+}
+
+// piece is a part of a text.
+type piece struct {
+	header, body []byte
+	above        string   // the header, without the names of a table's columns
+	names        []string // nil unless it is a table with a header
+	comma        rune
+}
+
+// pieces yields the parts that are not empty, divided into header and body.
+func (t *text) pieces(parts Parts) iter.Seq[piece] {
+	return func(yield func(piece) bool) {
+		for part := range parts {
+			empty := isBlank(part) && (t.rule.Header > 0 || t.rule.Sparse || hasExt(t.rule.Name, ".jsonl", ".ndjson"))
+			if !empty && len(part) > 0 && !yield(t.cut(part)) {
+				return
+			}
+		}
+	}
+}
+
+func (t *text) cut(part []byte) (p piece) {
+	all := bytes.TrimPrefix(part, []byte(byteOrderMark))
+	p.body = all
+	for left := t.rule.Header; left > 0; left-- {
+		if left == 1 && IsTable(t.rule.Name) {
+			p.comma = separator(p.body)
+			rows := readRows(p.body, p.comma)
+			p.names, _ = rows.Read() // if there is no row, the part has no columns
+			p.body = p.body[rows.InputOffset():]
+		} else {
+			_, p.body, _ = bytes.Cut(p.body, []byte("\n"))
+			p.above = string(all[:len(all)-len(p.body)])
+		}
+	}
+	p.header = part[:len(part)-len(p.body)]
+	return p
+}
+
+func (t *text) write(w io.Writer, parts Parts) error {
+	for p := range t.pieces(parts) {
+		if err := t.check(p); err != nil {
+			return err
+		}
+	}
+	if t.first == nil {
+		return nil
+	}
+	if t.rewrite || t.sorted {
+		return t.writeTable(w, parts)
+	}
+	header, open := t.first.header, false
+	for p := range t.pieces(parts) {
+		next := slices.Concat(header, p.body)
+		if len(next) == 0 {
+			continue
+		}
+		if open {
+			next = slices.Insert(next, 0, '\n')
+		}
+		if _, err := w.Write(next); err != nil {
+			return err
+		}
+		header, open = nil, !bytes.HasSuffix(next, []byte("\n"))
+	}
+	return nil
+}
+
+// check compares a part's header with that of the first part, and adds its columns to the table.
+func (t *text) check(p piece) error {
+	if t.first == nil {
+		p.header = bytes.Clone(p.header)
+		t.first, t.columns, t.comma = &p, slices.Clone(p.names), p.comma
+	}
+	sameAbove := strings.TrimSpace(p.above) == strings.TrimSpace(t.first.above)
+	if sameAbove && (slices.Equal(p.names, t.first.names) || t.addColumns(p)) {
+		return nil
+	}
+	return misfit("one task's part starts with %.60q, and another's with %.60q; give all parts the same header", t.first.header, p.header)
 }

@@ -2,45 +2,115 @@ package join
 
 import (
 	"bytes"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/sheafgrid/sheaf/task"
 )
 
+// joined joins the parts of a file that no test has seen. Each task had two items.
 func joined(name string, parts ...string) string {
-	var out bytes.Buffer
-	err := Write(&out, name, 2, func(yield func([]byte) bool) {
-		for _, part := range parts {
-			if !yield([]byte(part)) {
-				return
-			}
-		}
-	})
+	rule, err := Untested(name, 2, each(parts))
 	if err != nil {
+		return err.Error()
+	}
+	return joinedBy(rule, parts...)
+}
+
+func joinedBy(rule task.Join, parts ...string) string {
+	var out bytes.Buffer
+	if err := Write(&out, rule, each(parts)); err != nil {
 		return err.Error()
 	}
 	return out.String()
 }
 
-func TestText(t *testing.T) {
+func each(parts []string) Parts {
+	return func(yield func([]byte) bool) {
+		for _, part := range parts {
+			if !yield([]byte(part)) {
+				return
+			}
+		}
+	}
+}
+
+func TestUntestedText(t *testing.T) {
+	const unclear = ", and the job was not tested on a sample that shows whether that is a header; join the parts yourself"
 	for _, k := range [][3]string{
-		{"a.jsonl", "1\n|1\n|\ufeff2", "1\n1\n2\n"},
-		{"a.csv", "x,y\n1,2\n3,4\n|x,y\n|x,y|x,y\n5,6", "x,y\n1,2\n3,4\n5,6\n"},
+		{"a.jsonl", "1\n|1\n|\n|\ufeff2", "1\n1\n2"},
+		{"a.csv", "x,y\n1,2\n3,4\n|x,y\n|x,y|x,y\n5,6", "x,y\n1,2\n3,4\n5,6"},
 		{"a.CSV", "\ufeffx\r\na\r\nx\r\n|\ufeffx\r\nb\r\n", "\ufeffx\r\na\r\nx\r\nb\r\n"},
 		{"a.csv", "\"x\ny\",z\na,b\nc,d\n|\"x\ny\",z\ne,f\n", "\"x\ny\",z\na,b\nc,d\ne,f\n"},
 		{"a.csv", "0,1\n.1,.2\n.3,.4\n|0,1\n.5,.6\n", "0,1\n.1,.2\n.3,.4\n.5,.6\n"},
 		{"a.csv", "name,2020\n|name,2020\na,1\n", "name,2020\na,1\n"},
 		{"a.csv", "a,1\nb,2\n|c,3\n", "a,1\nb,2\nc,3\n"},
-		{"a.csv", "yes\nno\n|yes\nno\n|yes\n", "yes\nno\nyes\nno\nyes\n"},
 		{"a.csv", "0\n1\n0\n1\n|0\n1\n", "0\n1\n0\n1\n0\n1\n"},
 		{"a.csv", "0,1\n0,1\n|1,0\n", "0,1\n0,1\n1,0\n"},
+		{"a.csv", "\n|x\n|\"\"\n|x\na\n", "x\na\n"},
 		{"a.tsv", "x\ty\n1,5\t2\n1\t1\n|x\ty\n3\t4\n", "x\ty\n1,5\t2\n1\t1\n3\t4\n"},
-		{"a.csv", "x,y\n|x\n", `one task's table starts with "x,y", and another's with "x"; give all parts the same columns`},
-		{"a.csv", "x,y\n|y,x\n", `one task's table starts with "x,y", and another's with "y,x"; give all parts the same columns`},
+		{"a.csv", "yes\nno\n|yes\nno\n|yes\n", `every task's table starts with "yes"` + unclear},
+		{"a.csv", "x,y\n|x\n", `one task's table starts with "x,y", another's with "x"` + unclear},
+		{"a.csv", "x,y\n|y,x\n", `one task's table starts with "x,y", another's with "y,x"` + unclear},
+		{"a.csv", "x;y\n|x;z\n", `one task's table starts with "x,y", another's with "x,z"` + unclear},
 	} {
 		if got := joined(k[0], strings.Split(k[1], "|")...); got != k[2] {
 			t.Errorf("%q: got %q, want %q", k[1], got, k[2])
+		}
+	}
+}
+
+func TestEveryPartIsChecked(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		header      uint8
+		parts, want string
+	}{
+		{"a.csv", 0, "yes\nno\n|yes\nno", "yes\nno\nyes\nno"},
+		{"a.txt", 0, "a|\n|b\n", "a\n\nb\n"},
+		{"a.csv", 1, "\n|x,y\n1,2|\n|y,x\n3,\"4\n5\"\n", "x,y\n1,2\n\"4\n5\",3\n"},
+		{"a.csv", 1, "\ufeffx\r\n1\r\n|x;z\r\n2;3,5\r\n", "\ufeffx;z\r\n1;\r\n2;3,5\r\n"},
+		{"a.tsv", 2, "# m\nx\ty\n1\t2\n|# m\nx\tz\n3\t4\n", "# m\nx\ty\tz\n1\t2\t\n3\t\t4\n"},
+		{"a.txt", 1, "title\na\n|title\nb\n", "title\na\nb\n"},
+		{"a.txt", 1, "title\na\n|b\n", "give all parts the same header"},
+		{"a.csv", 1, "x,y\n1,2\n|3,4\n", "give all parts the same header"},
+		{"a.csv", 1, "x,y\n1,2\n|3,3\n", "give"},
+		{"a.csv", 1, "x,x\n1,2\n|x,y\n3,4\n", "give each column its own name"},
+		{"a.csv", 1, "x,y\n1,2,3\n|y,x\n3,4\n", "a cell without a name"},
+	} {
+		got := joinedBy(task.Join{Name: c.name, Header: c.header}, strings.Split(c.parts, "|")...)
+		if refusal := !strings.Contains(c.want, "\n"); got != c.want && !(refusal && strings.Contains(got, c.want)) {
+			t.Errorf("%q: got %q, want %q", c.parts, got, c.want)
+		}
+	}
+}
+
+func TestOnlyRoundingIsForgiven(t *testing.T) {
+	floats := func(values ...float32) string {
+		data, _ := binary.Append(nil, binary.LittleEndian, values)
+		return npy("<f4", "False", fmt.Sprintf("(%d,)", len(values)), string(data))
+	}
+	for _, c := range []struct {
+		name, a, b, whole string
+		same              bool
+	}{
+		{"a.csv", "1,0.1234\n", "2,1e-07\n", "1,0.1235\n2,1.1e-07\n", true},
+		{"a.jsonl", `{"v":[2.5000001]}`, `{"v":[3]}`, `{"v":[2.5]}` + "\n" + `{"v":[3.0]}`, true},
+		{"a.npy", floats(1), floats(0), floats(1.000001, 1e-7), true},
+		{"a.npy", floats(1), floats(0.5), floats(1, 0.25), false},
+		{"a.npy", floats(1), floats(2), floats(1), false},
+		{"a.csv", "1,0.1\n", "2,0.3\n", "1,0.1\n2,0.2\n", false},
+		{"a.csv", "1\n", "10000001\n", "1\n10000002\n", false},
+		{"a.csv", "1,,2\n", "2\n", "1,2,\n2\n", false},
+		{"a.txt", "1.0\n", "inf\n", "1.0\n2.0\n", false},
+	} {
+		test := Test{Parts: []Outputs{{c.name: []byte(c.a)}, {c.name: []byte(c.b)}}, Wholes: []Outputs{{c.name: []byte(c.whole)}}}
+		if _, d := Learn([]Test{test}); (d == nil) != c.same {
+			t.Errorf("%q and %q against %q: got %+v", c.a, c.b, c.whole, d)
 		}
 	}
 }
@@ -80,10 +150,14 @@ func FuzzWrite(f *testing.F) {
 			return
 		}
 		for _, name := range []string{"a.npy", "a.csv", "a.jsonl"} {
-			err := Write(io.Discard, name, 2, func(yield func([]byte) bool) { _ = yield(a) && yield(b) })
-			if _, isMisfit := err.(Misfit); err != nil && !isMisfit {
-				t.Errorf("%s: %v", name, err)
+			parts := each([]string{string(a), string(b)})
+			rule, untested := Untested(name, 2, parts)
+			for _, err := range []error{untested, Write(io.Discard, rule, parts), Write(io.Discard, task.Join{Name: name, Header: 2}, parts)} {
+				if _, isMisfit := errors.AsType[Misfit](err); err != nil && !isMisfit {
+					t.Errorf("%s: %v", name, err)
+				}
 			}
+			Learn([]Test{{Parts: []Outputs{{name: a}, {name: b}}, Wholes: []Outputs{{name: a}, {name: b}}}})
 		}
 	})
 }

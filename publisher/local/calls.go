@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -25,6 +26,9 @@ func tryTask(say func(format string, args ...any)) publisher.TryTask {
 		if err != nil {
 			return trial, err
 		}
+		if !Class().CanRun(plan.Spec.Meter) && !plan.Spec.Packed() {
+			return publisher.Trial{Lost: true}, nil
+		}
 		files := NewFiles(plan)
 		defer files.Close()
 		t, err := files.Task(ctx, 0, 0, nil)
@@ -38,7 +42,7 @@ func tryTask(say func(format string, args ...any)) publisher.TryTask {
 			return trial, err
 		}
 		if !plan.Spec.Packed() {
-			return publisher.Trial{Work: o.Work, Outputs: o.Outputs, Lost: o.Exit != 0, Memory: o.Memory, Diagnostic: o.Diagnostic}, nil
+			return trialOf(&o, plan.WantsContents), nil
 		}
 		rows, err := table.Rows(task.JobID{}, &plan.Spec, files.Blobs(ctx))
 		if err != nil {
@@ -49,6 +53,21 @@ func tryTask(say func(format string, args ...any)) publisher.TryTask {
 		})
 		return publisher.Trial{Work: o.Work, Outputs: o.Outputs, Lost: rows[0].Lost}, err
 	}
+}
+
+// trialOf returns the trial of a task without calls. The cause of a failure is usually at the end of standard error.
+func trialOf(o *sandbox.Outcome, contents bool) publisher.Trial {
+	t := publisher.Trial{Work: o.Work, Outputs: o.Outputs, Lost: o.Exit != 0, Exit: o.Exit, Memory: o.Memory, Diagnostic: o.Diagnostic}
+	if contents {
+		t.Contents = o.Contents
+	}
+	k := slices.IndexFunc(o.Outputs, func(f task.OutputFile) bool { return f.Name == task.OutputStderr })
+	if t.Lost && o.Log != nil {
+		t.Diagnostic = o.Log.Clean().Stderr
+	} else if t.Lost && k >= 0 {
+		t.Diagnostic = task.Log{Stderr: string(o.Contents[k])}.Clean().Stderr
+	}
+	return t
 }
 
 // retryLost repeats the calls of packed tasks that ended early, in ever smaller tasks, until each call has a result of

@@ -49,6 +49,9 @@ func InEnvironments(try publisher.TryTask, check func(context.Context) error, sa
 // remembered stores each trial in dir. CPU times vary, but a repeated job must get the same packing in order to resume.
 func remembered(dir string, try publisher.TryTask) publisher.TryTask {
 	return func(ctx context.Context, plan *publisher.Plan) (trial publisher.Trial, err error) {
+		if plan.WantsContents { // they may be large, and private
+			return try(ctx, plan)
+		}
 		path := filepath.Join(dir, trialName(&plan.Spec))
 		stored, _ := fsutil.ReadSmall(ctx, path, maxTrialBytes) // a missing or damaged trial is repeated
 		err = json.Unmarshal(stored, &trial)

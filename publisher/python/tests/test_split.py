@@ -25,6 +25,14 @@ def test_parts_are_joined(cluster, tmp_path):
     assert (tmp_path / "answers" / "upper.jsonl").read_text() == '"A"\n"B"\n"C"\n'
 
 
+def test_a_header_is_given_to_every_task(cluster, tmp_path):
+    (tmp_path / "rest.py").write_text('open("rest.txt", "w").writelines(list(open("data/words.txt"))[1:])')
+    with pytest.raises(sheaf.Error, match="would not give the result of the whole"):
+        cluster.map("rest.py", chunksize=1)
+    cluster.options(split={"file": "data/words.txt", "header": 1}).map("rest.py", chunksize=1).wait()
+    assert (tmp_path / "answers" / "rest.txt").read_text() == "b\nc\n"
+
+
 def test_rows_name_the_files_of_a_directory(cluster):
     assert cluster.options(split="data").map("upper.py")["files"] == ["data/words.txt"]
 

@@ -1,0 +1,219 @@
+package publisher
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/publisher/join"
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// A split is tested before the job starts. The program runs on the first few parts and on all their items together, and
+// the joined results must match.
+
+const (
+	mostParts  = 8
+	testBudget = 30e9  // work after which no more parts are added
+	longestRun = 300e9 // work after which a test is given up
+	mostSeeds  = 4     // runs that show whether a difference is random
+
+	// A user's chunksize may keep records of several lines together. Parts that are smaller by a multiple of this number
+	// are cut at the same places in records of 2, 3, 4 or 6 lines.
+	cutPeriod = 12
+)
+
+// plan chooses the size of the parts, and tests the split.
+func (s *sample[T]) plan(ctx context.Context, pl *planner, p *Plan, most uint64) error {
+	if err := s.choosePart(ctx, pl, p, most); err != nil {
+		return err
+	}
+	trial := *p
+	trial.WantsContents = true
+	t := splitTest[T]{sample: s, planner: pl, job: p, trial: &trial}
+	switch {
+	case p.Spec.Part < s.count:
+		pl.tell("Testing the split on a sample of " + pl.whole.name)
+		trial.Spec.Limits.Work = min(p.Spec.Limits.Work, longestRun)
+		return t.check(ctx)
+	case pl.whole.perTask > 0 && s.count == uint64(len(s.first)) || s.count == 1: // a single task, which has not been tried yet
+		trial.Spec.Limits.Work = min(p.Spec.Limits.Work, testBudget)
+		_, err := t.part(ctx, s.first)
+		return err
+	}
+	return nil
+}
+
+type splitTest[T any] struct {
+	*sample[T]
+	*planner
+	job, trial *Plan
+}
+
+// run gives each run a seed of its own, as tasks have.
+func (t *splitTest[T]) run(ctx context.Context, items []T) (Trial, error) {
+	t.trial.Spec.Seed++
+	return t.trySample(ctx, t.trial, func(trial *Plan, _ uint64) (task.Input, error) { return t.input(trial, items) }, 0)
+}
+
+// part runs items that a task might get, so it is an error if the program fails.
+func (t *splitTest[T]) part(ctx context.Context, items []T) (Trial, error) {
+	trial, err := t.run(ctx, items)
+	if err != nil || trial.Exit == task.ExitWorkLimit && t.trial.Spec.Limits.Work < t.job.Spec.Limits.Work {
+		return trial, err
+	}
+	return trial, t.failure(ctx, t.job, trial, uint64(len(items)))
+}
+
+// firstSize returns the items in the first part. If Sheaf chooses the size of tasks, a cut must be harmless anywhere.
+func (t *splitTest[T]) firstSize() int {
+	if size := t.whole.perTask; size > 0 {
+		return int(min(size, cutPeriod+size%cutPeriod))
+	}
+	return 1
+}
+
+// parts runs the first parts, which grow towards the size of a task while that is cheap. It returns where each one ends.
+func (t *splitTest[T]) parts(ctx context.Context) (parts []Trial, ends []int, _ error) {
+	size, from, spent := t.firstSize(), 0, 0.
+	for from < len(t.first) && len(parts) < mostParts && (len(parts) < 2 || spent < testBudget) {
+		to := min(from+size, len(t.first))
+		if to < from+size && uint64(to) < t.count { // the rest of this part was not kept
+			break
+		}
+		part, err := t.part(ctx, t.first[from:to])
+		if err != nil || part.Lost {
+			return parts, ends, err
+		}
+		parts, ends, from = append(parts, part), append(ends, to), to
+		spent += float64(part.Work)
+		if larger := size * (cutPeriod + 1); len(parts) > 1 && part.Work*cutPeriod < testBudget && from+larger <= len(t.first) {
+			size = min(larger, int(t.job.Spec.Part))
+		}
+	}
+	return parts, ends, nil
+}
+
+// check tests the split, and records in the job how its files are joined.
+func (t *splitTest[T]) check(ctx context.Context) error {
+	if t.Reduce != nil || t.Step != nil && t.Gather == "" {
+		_, err := t.part(ctx, t.first[:min(len(t.first), t.firstSize())])
+		return cmp.Or(err, t.untested("another program combines the tasks' results"))
+	}
+	parts, ends, err := t.parts(ctx)
+	if err != nil {
+		return err
+	}
+	reason := "this machine cannot run the program, or not quickly enough"
+	for n := len(parts); n >= 2; n = (n + 1) / 2 { // together, they may exceed a task's limits
+		items := t.first[:ends[n-1]]
+		whole, err := t.run(ctx, items)
+		if err != nil {
+			return err
+		} else if !whole.Lost {
+			return t.compare(ctx, items, parts[:n], whole)
+		}
+		reason = "the program does not finish on two parts together"
+	}
+	return t.untested(reason)
+}
+
+// untested warns that there was no test. Without one, a header is not guessed.
+func (t *splitTest[T]) untested(reason string) error {
+	text := fmt.Sprintf("the split of %s cannot be tested, because %s", t.whole.name, reason)
+	if t.whole.guessed && t.try != nil {
+		return t.fail("split", "%s; say how many lines its header has, with %s", text, t.headerOption())
+	}
+	t.job.Warnings = append(t.job.Warnings, text+"; make sure that each item's result does not depend on other items")
+	return nil
+}
+
+func (t *splitTest[T]) compare(ctx context.Context, items []T, parts []Trial, whole Trial) error {
+	// Printed text is the result if there are no files, and it grows with the input. Otherwise it is a log or a summary.
+	printed := len(whole.files(false)) == 0 && whole.printedLines() > parts[0].printedLines()
+	inputs, tests := [][]T{items}, []join.Test{{Items: len(items), Wholes: []join.Outputs{whole.files(printed)}}}
+	for _, part := range parts {
+		tests[0].Parts = append(tests[0].Parts, part.files(printed))
+	}
+	// Unless these were the very tasks of the job, the rest of a file may repeat the sample, or belong before it.
+	if t.whole.files == nil && (uint64(len(items)) < t.count || uint64(len(parts)) != divideUp(t.count, t.job.Spec.Part)) {
+		doubled := slices.Repeat(items, 2)
+		twice, err := t.run(ctx, doubled)
+		if err != nil {
+			return err
+		} else if !twice.Lost {
+			inputs = append(inputs, doubled)
+			tests = append(tests, join.Test{Parts: slices.Repeat(tests[0].Wholes, 2), Wholes: []join.Outputs{twice.files(printed)}})
+		}
+	}
+	for {
+		rules, d := join.Learn(tests)
+		if d == nil {
+			t.job.Spec.Joins = rules
+			break
+		}
+		test := &tests[d.Test]
+		again := Trial{Lost: true}
+		var err error
+		if len(test.Wholes) < mostSeeds {
+			again, err = t.run(ctx, inputs[d.Test])
+		}
+		if err != nil || again.Lost {
+			return cmp.Or(err, t.mismatch(d, len(items)))
+		}
+		test.Wholes = append(test.Wholes, again.files(printed))
+	}
+	if len(inputs) > 1 && maps.EqualFunc(tests[0].Wholes[0], tests[0].Parts[0], bytes.Equal) {
+		return t.untested("the sample's later parts add nothing to the files")
+	}
+	return nil
+}
+
+func (t *splitTest[T]) mismatch(d *join.Difference, items int) error {
+	sample := "its first " + terminal.Plural(items, t.whole.unit)
+	if d.Test > 0 {
+		sample = "two copies of " + sample
+	}
+	return t.fail("split", "the parts of %s would not give the result of the whole. With %s, %s\nTo fix this:%s\n"+
+		"  * Sort, count, number and deduplicate after gathering, not in the program. Seed random numbers for each item.\n"+
+		"  * If each task should have results of its own, use split.lines or an input column in a job file.",
+		t.whole.name, sample, d.Text, t.remedies())
+}
+
+// remedies lists the ways in which a file may have been divided wrongly.
+func (pl *planner) remedies() string {
+	if pl.whole.files != nil {
+		return "\n  * Each task gets only some of the files. Handle each by itself, in the order of their sorted paths."
+	}
+	header := "Tasks get no header."
+	if h := pl.whole.header; len(h) > 0 {
+		header = fmt.Sprintf("Every task gets the header %.60q.", bytes.TrimSpace(h))
+	}
+	return fmt.Sprintf("\n  * %s If that is wrong, give its number of lines, or 0, with %s.\n"+
+		"  * If records span several lines, set chunksize to a multiple of their length, or convert them to JSON lines.", header, pl.headerOption())
+}
+
+func (pl *planner) headerOption() string {
+	if pl.Path == commandLine {
+		return "--header N"
+	}
+	return "split: {file: PATH, header: N}"
+}
+
+// files returns the files that a trial wrote, and with printed also its standard output.
+func (t Trial) files(printed bool) join.Outputs {
+	files := join.Outputs{}
+	for k, content := range t.Contents {
+		if name := t.Outputs[k].Name; strings.HasPrefix(name, task.OutputDir) || printed && name == task.OutputStdout {
+			files[name] = content
+		}
+	}
+	return files
+}
+
+func (t Trial) printedLines() int { return bytes.Count(t.files(true)[task.OutputStdout], []byte("\n")) }
