@@ -205,8 +205,7 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 			x.Meter = task.Image3Support
 		}
 	}
-	x.StrictImages = true
-	x.Private = !rules.Lent
+	x.StrictImages, x.Private = true, true
 	x.Brief, x.KnownJobs, x.KnownProfile = true, r.knownJobs(time.Now()), r.profile.Changed
 	queue := r.planned(time.Now())
 	x.Prefer = r.learned.shares.Prefer(&rules, &queue, want)

@@ -56,7 +56,8 @@ type JobFile struct {
 	Reuse   bool          // results of equal tasks of earlier jobs are taken over
 	Step    *StepFile     // what makes it a step of a chain; nil: it is an ordinary job
 
-	Private *task.Privacy // nil for a public job; submitting adds the salt
+	Public  bool          // everyone may read the job; otherwise it is private
+	Private *task.Privacy // the terms of a private job, or nil for the default; submitting adds the salt
 
 	Env   []string // NAME=value, with the same placeholders as Args
 	Mkdir []string // empty directories that tasks start with, in addition to those that a script writes to

@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -8,6 +9,25 @@ import (
 
 	"github.com/sheafgrid/sheaf/task"
 )
+
+// audience reads the keys that say who may read the job.
+func (r *yamlReader) audience(k map[string]*yaml.Node, f *JobFile) {
+	f.Private = r.privacy(k["private"])
+	f.Public = k["private"] != nil && f.Private == nil
+	r.Flag("public", k["public"], &f.Public)
+	if after := r.period("public_after", k["public_after"]); after > 0 {
+		f.PublishAfter(after)
+	}
+	if f.Public && f.Private != nil {
+		r.Fail(cmp.Or(k["public"], k["private"]), "a public job can have neither private nor public_after; remove one of these keys")
+	}
+}
+
+// PublishAfter makes a private job become public by itself, some time after its submission.
+func (f *JobFile) PublishAfter(after task.Millis) {
+	f.Private = cmp.Or(clone(f.Private), &task.Privacy{})
+	f.Private.PublicAfter = after
+}
 
 // privacy reads private: yes, or private: {volunteers: [...]}.
 func (r *yamlReader) privacy(n *yaml.Node) *task.Privacy {
@@ -43,16 +63,4 @@ func NewPrivacy(volunteers []string) (*task.Privacy, error) {
 		}
 	}
 	return p, nil
-}
-
-// privateApp names the programs of private jobs, since the public log lists all apps, and their files' names may be telling.
-const privateApp = "private"
-
-// HideApps gives the programs of a private job a name that says nothing.
-func (p *Plan) HideApps() {
-	for i := range p.Versions {
-		if v := &p.Versions[i]; v.App != pythonApp && v.App != llamaApp && v.App != environmentApp {
-			v.App = privateApp
-		}
-	}
 }

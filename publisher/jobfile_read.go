@@ -67,7 +67,7 @@ const exampleJob = `  project: my-project
 func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	k := r.keys("", n, "\n"+exampleJob, "name", "project", "app", "program", "module", "image", "command", "args", "inputs", "stdin", "split", "chunksize", "check", "compare", "limits",
 		"seed", "reduce", "collect", "regions", "slack", "keep", "packages", "runtime", "reuse", "rounds", "after", "partial", "contract", "image_version", "gather", "env", "mkdir", "requirements", "publish",
-		"results", "checkpoint", "progress", "boinc", "models", "columns", "private")
+		"results", "checkpoint", "progress", "boinc", "models", "columns", "private", "public", "public_after")
 	f.Name = r.Name("name", k["name"], "digits")
 	if k["name"] == nil {
 		f.Name = nameOf(f.Path, f.Dir)
@@ -114,8 +114,8 @@ func (r *yamlReader) job(n *yaml.Node, f *JobFile) {
 	}
 	f.Regions = r.regions(k["regions"])
 	f.Slack = r.duration("slack", k["slack"], 0)
-	f.Keep = r.keep(k["keep"])
-	f.Private = r.privacy(k["private"])
+	f.Keep = r.period("keep", k["keep"])
+	r.audience(k, f)
 	r.Flag("reuse", k["reuse"], &f.Reuse)
 }
 
@@ -182,7 +182,7 @@ func (r *yamlReader) collect(n *yaml.Node) task.Collect {
 }
 
 // keep refuses 0, which some would take for "not at all" and others for "for good".
-func (r *yamlReader) keep(n *yaml.Node) task.Millis {
+func (r *yamlReader) period(key string, n *yaml.Node) task.Millis {
 	parse := func(s string) (uint64, error) {
 		keep, err := ParseDuration(s)
 		if err == nil && (keep < task.Millis(time.Hour.Milliseconds()) || keep > protocol.MaxKeep) {
@@ -190,7 +190,7 @@ func (r *yamlReader) keep(n *yaml.Node) task.Millis {
 		}
 		return uint64(keep), err
 	}
-	return task.Millis(r.amount("keep", n, parse, 0, "a duration from 1h to 100y, such as 30d or 2y"))
+	return task.Millis(r.amount(key, n, parse, 0, "a duration from 1h to 100y, such as 30d or 2y"))
 }
 
 func (r *yamlReader) contract(n *yaml.Node) (c wasm.Contract) {

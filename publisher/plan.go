@@ -23,8 +23,9 @@ type Plan struct {
 	Spec     task.JobSpec // valid
 	Keep     task.Millis  // protocol.Submit.Keep
 	Versions []Version
-	Blobs    []Blob   // none twice; what volunteers and everybody else may read
+	Blobs    []Blob   // none twice
 	Header   uint32   // of the lines that each task of a list gets, those that all have
+	Public   bool     // its owner wants everyone to be able to read it; see Protect
 	Strict   bool     // the job file chose a bound; see protocol.Refereeing
 	Warnings []string // what its author should know of the job file and the others, for people
 
@@ -101,7 +102,7 @@ func (pl *planner) plan(ctx context.Context, tell func(read, all int64)) (*Plan,
 
 // assemble reads the job's programs and inputs, once its software has been chosen.
 func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
-	p := &Plan{Project: pl.Project, Spec: pl.spec(), Keep: pl.Keep, Strict: pl.Check.Bound > 0, quoted: pl.quoted}
+	p := &Plan{Project: pl.Project, Spec: pl.spec(), Keep: pl.Keep, Public: pl.Public, Strict: pl.Check.Bound > 0, quoted: pl.quoted}
 	p.publish = slices.Clip(pl.Requirements.Publish)
 	for _, model := range pl.models.Pinned {
 		p.Models = append(p.Models, Package(model))

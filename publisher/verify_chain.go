@@ -177,7 +177,9 @@ func (v *chainVerifier) step(i int) (roots []task.RoundRoots) {
 			return nil
 		}
 		results, marked, err := v.readBy(job, s, previous)
-		if err == nil && task.Sum(protocol.EncodeSpec(s.Round(round, results))) != job.Manifest.SpecDigest {
+		want := s.Round(round, results)
+		want.Private = job.Spec.Private // a reused job has the salt of the chain that began it
+		if err == nil && task.Sum(protocol.EncodeSpec(want)) != job.Manifest.SpecDigest {
 			err = errors.New("the job does not match the chain's specification and the preceding results")
 		}
 		if err != nil {

@@ -72,6 +72,9 @@ func (c *Chain) Validate() error {
 		if _, twice := earlier[strings.ToLower(s.Name)]; twice {
 			err = refuse("two steps have this name")
 		}
+		if !sameAudience(s.Job.Private, c.Privacy()) {
+			err = refuse("a chain is published as a whole, so all its steps need the same settings for public and public_after")
+		}
 		for _, l := range s.After {
 			if err == nil && l.Job.IsZero() && earlier[strings.ToLower(l.Name)] != l.Name {
 				err = refuse("after: no earlier step is called %q", l.Name)
@@ -319,7 +322,7 @@ func (s *Stop) Explain() (why, helps string) {
 	case StopCorrected:
 		return subject + " had a wrong result, which was corrected after later jobs had read it.", "To continue from the corrected result, " + again
 	case StopNotAllowed:
-		return subject + " was rejected by the cluster.", "Ask its operator whether your account may still publish, and " + again
+		return subject + " was rejected by the cluster.", "Check that your account may still submit jobs, and read those that this step depends on. Then " + again
 	}
 	return subject + " has stopped for a reason that this version does not recognize.", "Update sheaf."
 }

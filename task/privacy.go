@@ -12,6 +12,17 @@ type Privacy struct {
 	// If either of these is set, no other account gets the job's tasks.
 	Volunteers []Key `msgpack:"v,omitempty"`
 	Sites      bool  `msgpack:"t,omitempty"` // the cluster's trusted sites
+
+	// PublicAfter is how long after its submission the job becomes public by itself. 0 means never.
+	PublicAfter Millis `msgpack:"a,omitempty" since:"5"`
+}
+
+// MaxPublicAfter is a hundred years.
+const MaxPublicAfter Millis = 100 * 365 * 24 * 3_600_000
+
+// Outlasts reports whether the job would stay private for longer than a cluster's limit, where 0 means no limit. p may be nil.
+func (p *Privacy) Outlasts(limit Millis) bool {
+	return p != nil && limit > 0 && (p.PublicAfter == 0 || p.PublicAfter > limit)
 }
 
 // Restricted reports whether only some volunteers may compute the job. p may be nil.
@@ -38,8 +49,19 @@ func (s *JobSpec) validatePrivacy() error {
 		return refuse("private.volunteers: got %d accounts; expected at most %d", len(s.Private.Volunteers), MaxNamed)
 	case s.Private.Restricted() && !s.Private.Sites && len(s.Private.Volunteers) < s.Check.Quorum():
 		return refuse("private.volunteers: each task needs matching results from %d accounts; name that many, or lower check.replicate", s.Check.Quorum())
-	case s.BOINC != nil:
-		return refuse("private: BOINC clients cannot keep a job private; remove boinc, or submit a public job")
+	case s.Private.PublicAfter < 0 || s.Private.PublicAfter > MaxPublicAfter:
+		return refuse("public_after: expected at most 100 years")
 	}
 	return nil
+}
+
+// Privacy returns the privacy of the chain's first step. Other steps differ from it at most in their volunteers.
+func (c *Chain) Privacy() *Privacy { return c.Steps[0].Job.Private }
+
+// sameAudience reports whether two jobs are public at the same times.
+func sameAudience(a, b *Privacy) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.PublicAfter == b.PublicAfter
 }

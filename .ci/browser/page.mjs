@@ -226,7 +226,7 @@ try {
   const job = join(dir, "digits/job.yaml"); // with enough tasks to outlast the test
   cpSync(join(examples, "digits"), join(dir, "digits"), { recursive: true });
   writeFileSync(job, readFileSync(job, "utf8").replace("[1, 2, 3]", JSON.stringify(Array.from({ length: 100 }, (_, i) => i + 1))));
-  run("job", "submit", job, "--server", url, "--json");
+  run("job", "submit", job, "--public", "--server", url, "--json");
   const volunteer = start("client", "run", "--setup", "--page", new URL(url).host);
   await until("the client", login);
   const base = new URL(login()).origin + "/";

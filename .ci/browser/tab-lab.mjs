@@ -134,7 +134,7 @@ export class Lab {
   }
 
   async submitFile(file, name) {
-    const { job } = await this.run("job", "submit", file), view = () => this.read(`/v1/jobs/${job}`);
+    const { job } = await this.run("job", "submit", file, "--public"), view = () => this.read(`/v1/jobs/${job}`);
     return {
       id: job, view: () => this.run("job", "show", job), // its publisher sees more
       async done(seconds) {

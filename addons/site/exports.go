@@ -24,7 +24,7 @@ func (s *Site) sweep(r *http.Request) (jobs []sweepJob, err error) {
 // serveCSV sends the table of a chain, or of a sweep that has finished.
 func (s *Site) serveCSV(w http.ResponseWriter, r *http.Request) error {
 	const kind = "text/csv; charset=utf-8"
-	if chain, ok := s.Views.Chain(r.PathValue("job")); ok {
+	if chain, ok := s.Views.Chain(r.PathValue("job"), s.Visitor(r)); ok && !chain.Withheld() {
 		var b bytes.Buffer
 		err := s.tables.drawing.do(r.Context(), func() error { return curveOf(chain.Chain).WriteCSV(&b) })
 		if err == nil {
@@ -66,7 +66,7 @@ func (s *Site) servePlot(w http.ResponseWriter, r *http.Request) error {
 		}
 		return err
 	}
-	if chain, ok := s.Views.Chain(r.PathValue("job")); ok {
+	if chain, ok := s.Views.Chain(r.PathValue("job"), s.Visitor(r)); ok && !chain.Withheld() {
 		return send(downloadName(chain.Job.String(), s.statement(r, nil, chain)), func() table.Sheet { return curveOf(chain.Chain) })
 	}
 	jobs, err := s.sweep(r)

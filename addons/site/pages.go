@@ -75,7 +75,7 @@ func (s *Site) titles(jobs []protocol.JobView) map[string]string {
 }
 
 func (s *Site) jobPage(r *http.Request, top web.Top) (web.Page, error) {
-	if chain, ok := s.Views.Chain(r.PathValue("job")); ok {
+	if chain, ok := s.Views.Chain(r.PathValue("job"), s.Visitor(r)); ok {
 		top.Titles = s.titles([]protocol.JobView{chain})
 		return s.chainPage(r, top, chain)
 	}

@@ -134,6 +134,9 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *sweep, plans []*publi
 		}
 		tasks += p.Spec.Count(0)
 	}
+	if !sw.first.Hidden() {
+		a.Say("Job %s is public, so everyone can read what you add to it.", first)
+	}
 	if err := f.ConfirmSize(a, tasks); err != nil {
 		return err
 	}

@@ -33,8 +33,7 @@ type JobFlags struct {
 	cli.ScriptFlags
 	cli.LimitFlags
 
-	Private   bool     `help:"Let only you and the accounts that you name read the job, until you publish it. Volunteers and operators still see what they handle."`
-	Volunteer []string `help:"Like --private, and only this account's machines compute the job. Give its key, or trusted-sites. Can be repeated." placeholder:"KEY" rare:""`
+	audienceFlags
 
 	TrustedSites bool `help:"Let different machines of a site that the operator trusts confirm each other's results." rare:""`
 
@@ -77,12 +76,7 @@ func (f *JobFlags) Load(a *app, python cpython.Tools) (chain *publisher.ChainFil
 		if len(chain.Steps) == 1 || file.Requirements.Given() {
 			file.Models = slices.Compact(slices.Sorted(slices.Values(slices.Concat(file.Models, f.Model))))
 		}
-		if len(f.Volunteer) > 0 || f.Private && file.Private == nil {
-			var wrong error
-			if file.Private, wrong = publisher.NewPrivacy(f.Volunteer); wrong != nil {
-				return nil, terminal.Usagef("--volunteer: %w", wrong)
-			}
-		}
+		err = cmp.Or(err, f.setAudience(file))
 		if f.TrustedSites {
 			file.TrustSites()
 		}

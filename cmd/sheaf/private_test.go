@@ -135,8 +135,12 @@ func hasMarker(body []byte) bool {
 
 // walk OWNER STRANGER... reads all routes for the job $JOB of the project "mine". The owner must find the marker on the routes
 // whose class says so. Each stranger then asks with every digest that the owner has seen, and must find neither the marker nor
-// any of those digests.
+// any of those digests. With --chain, the owner need not find it everywhere, since a chain lacks most routes.
 func walk(ts *testscript.TestScript, _ bool, args []string) {
+	isChain := args[0] == "--chain"
+	if isChain {
+		args = args[1:]
+	}
 	classOf, owner := classes(ts), newVisitor(ts, args[0])
 	host, err := identity.Load(ts.MkAbs("a/host.key"), identity.Host)
 	ts.Check(err)
@@ -165,7 +169,7 @@ func walk(ts *testscript.TestScript, _ bool, args []string) {
 				secret[string(digest[1])] = true
 			}
 		}
-		if classOf[route] == "marker" && !found {
+		if classOf[route] == "marker" && !found && !isChain {
 			ts.Fatalf("the owner does not find the marker at %s", route)
 		}
 	}

@@ -230,7 +230,7 @@ func (y *year) submit(replicate int) *yearJob {
 	j, from := &yearJob{file: y.month.String() + ".yaml"}, numbers*int(y.month)
 	y.must(os.WriteFile(filepath.Join(y.Dir, j.file), fmt.Appendf(nil, text, from, from+numbers, replicate), 0o600))
 	var submitted struct{ Job task.JobID }
-	y.ask(&submitted, "job", "submit", j.file, "--account", scientistKey)
+	y.ask(&submitted, "job", "submit", j.file, "--public", "--account", scientistKey)
 	j.id = submitted.Job
 	y.jobs = append(y.jobs, j)
 	return j

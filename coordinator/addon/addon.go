@@ -9,7 +9,6 @@ import (
 	"net/http"
 
 	"github.com/sheafgrid/sheaf/coordinator/answer"
-	"github.com/sheafgrid/sheaf/coordinator/archive"
 	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/dispatch"
@@ -55,7 +54,7 @@ type Core struct {
 	Members  *members.Members
 	Log      *ledgerlog.Log
 	Public   blobs.Part
-	Outputs  archive.Blobs // includes results that have not been released
+	Outputs  blobs.Part // includes results that have not been released
 	Views    *views.Reader
 	Forward  *forward.Forwarder
 	Requests *requests.Server

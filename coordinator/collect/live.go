@@ -244,6 +244,18 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 	var indexes []index
 	var jobs []task.JobNumber
 	c.node.View(func(s *state.State) {
+		for spec := range s.Chains.Unfinished() {
+			private := spec.Private != nil
+			if private {
+				state.JobPrograms(spec, l.outputs.add)
+			} else if c.smallOnly {
+				continue
+			}
+			state.InputDigests(spec, l.files(private).add)
+			if list := spec.Split.Index(); !list.IsZero() {
+				indexes = append(indexes, withInputs(spec, 0, list))
+			}
+		}
 		if c.smallOnly { // no other job has files among the outputs
 			jobs = slices.Collect(s.Work.PrivateJobs())
 			return
@@ -251,12 +263,6 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 		s.ProgramDigests(l.public.add)
 		for n := range s.Work.Resident(1) {
 			jobs = append(jobs, n)
-		}
-		for spec := range s.Chains.Unfinished() {
-			state.InputDigests(spec, l.public.add)
-			if list := spec.Split.Index(); !list.IsZero() {
-				indexes = append(indexes, withInputs(spec, 0, list))
-			}
 		}
 	})
 	for _, n := range jobs {

@@ -304,7 +304,7 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 			Region: c.exchange.Facts.Region, Now: now, Meter: c.exchange.Meter, MatrixSpeed: c.exchange.MatrixSpeed,
 			ImageRoom: c.exchange.ImageRoom, Cores: int(c.exchange.Facts.Cores), Widest: int(c.exchange.Widest),
 			Apps: c.exchange.Apps, GPUs: c.exchange.GPUs, Strict: c.exchange.StrictImages,
-			Key: s.Account(h.Account).Key, Site: s.Cluster().Trusts(h.Account), Private: c.exchange.Private && h.Lender == nil,
+			Key: s.Account(h.Account).Key, Site: s.Cluster().Trusts(h.Account), Private: c.exchange.Private,
 		}
 		c.host.Machine = s.Cluster().Voter(h.Account, c.exchange.Facts.Machine).Machine
 		c.lost(s, id)

@@ -69,6 +69,20 @@ func pageOf[T any](s *Server, read func(context.Context, views.Level) (T, error)
 	}
 }
 
+// attempts lists a level's attempts. Of a private job, it tells a host only what became of its own work.
+func (s *Server) attempts(r *http.Request) (any, error) {
+	page, err := pageOf(s, s.Views.Attempts)(r)
+	if !protocol.HasCode(err, protocol.CodeNotAllowed) {
+		return page, err
+	}
+	level, _ := answer.PathNumber(r, "level", 8) // pageOf has checked both
+	index, _, _ := pageBounds(r)
+	if own, ok := s.Views.Fate(r.Context(), r.PathValue("job"), level, index, s.Signer(r)); ok {
+		return own, nil
+	}
+	return nil, err
+}
+
 func (s *Server) serveOutput(w http.ResponseWriter, r *http.Request) error {
 	file, err := answer.PathNumber(r, "file", 16)
 	if err != nil {

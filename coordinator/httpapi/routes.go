@@ -68,7 +68,7 @@ func (s *Server) readings() map[string]answer.Reading {
 		pathJob:                 func(r *http.Request) (any, error) { return s.Views.Status(r.PathValue("job"), s.Visitor(r)) },
 		pathJob + "/errata":     s.errata,
 		pathLevel + "/results":  pageOf(s, s.Views.Results),
-		pathLevel + "/attempts": pageOf(s, s.Views.Attempts),
+		pathLevel + "/attempts": s.attempts,
 		pathLevel + "/sheaves":  pageOf(s, s.Views.Sheaves),
 
 		pathLevel + "/stopped":           s.stopped,

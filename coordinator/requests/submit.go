@@ -33,11 +33,6 @@ func (c *checker) submit(p *protocol.Submit) (state.Command, error) {
 	if len(spec.Results) > 0 {
 		return nil, protocol.Refuse(protocol.CodeInvalid, "results: only a step in a chain can read the results of other jobs")
 	}
-	if spec.Private != nil && spec.Private.Salt.IsZero() {
-		return nil, protocol.Refuse(protocol.CodeInvalid, "private: the job needs a random salt")
-	} else if spec.Private != nil {
-		c.blobs = c.Private.Of(c.q.Key)
-	}
 	if err := c.admit(p.Project, spec); err != nil {
 		return nil, err
 	}
@@ -53,21 +48,23 @@ func (c *checker) submitChain(p *protocol.SubmitChain) (state.Command, error) {
 	specs := make([]*task.JobSpec, len(chain.Steps))
 	for i := range specs {
 		specs[i] = &chain.Steps[i].Job
-		if specs[i].Private != nil || c.followsPrivate(&chain.Steps[i]) {
-			return nil, protocol.Refuse(protocol.CodeInvalid, "a chain is public, so it can neither have a private step nor read a private job; publish that job first")
+		if err := c.checkLinks(&chain.Steps[i]); err != nil {
+			return nil, err
 		}
 	}
 	return &state.SubmitChain{Request: c.q, Project: p.Project, Chain: p.Chain, Keep: p.Keep, Refereeing: p.Refereeing}, c.admit(p.Project, specs...)
 }
 
-func (c *checker) followsPrivate(step *task.Step) (hidden bool) {
+// checkLinks rejects a step that would reveal a private job's results.
+func (c *checker) checkLinks(step *task.Step) (err error) {
 	c.Node.View(func(v *state.State) {
-		hidden = slices.ContainsFunc(step.After, func(l task.Link) bool {
-			n, ok := v.JobByID(l.Job)
-			return ok && v.Work.Hidden(n)
-		})
+		for _, l := range step.After {
+			if !v.MayFollow(c.q.Key, step, l) {
+				err = protocol.Refuse(protocol.CodeInvalid, "job %s is private, so only its readers' private jobs can come after it; its owner can share or publish it", l.Job)
+			}
+		}
 	})
-	return hidden
+	return err
 }
 
 // forecast estimates how long a job will wait for its first result, and rejects a deadline that is shorter than that.
@@ -94,6 +91,12 @@ func (c *checker) admit(project string, specs ...*task.JobSpec) error {
 	}
 	if err := c.raiseVersion(); err != nil { // a job keeps the rules of the version that it was submitted under
 		return err
+	}
+	if slices.ContainsFunc(specs, func(s *task.JobSpec) bool { return s.Private != nil && s.Private.Salt.IsZero() }) {
+		return protocol.Refuse(protocol.CodeInvalid, "private: the job needs a random salt")
+	}
+	if specs[0].Private != nil {
+		c.blobs = c.Private.Of(c.q.Key)
 	}
 	job := &submission{checker: c, done: func() {}}
 	for _, job.spec = range specs { // programs have their own queues

@@ -118,7 +118,7 @@ type Host struct {
 	Account     task.AccountID
 	Key         task.Key // its account's
 	Site        bool     // that account is a trusted site
-	Private     bool     // it may compute private jobs: its client can, and no partner has lent it
+	Private     bool     // its client can download the files of private jobs
 	Machine     uint64   // which machine of a trusted site it runs on; 0 for other accounts
 	Open        int      // attempts it holds
 	MayHold     int      // attempts it may hold

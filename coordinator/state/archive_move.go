@@ -152,7 +152,11 @@ func (s *Archive) add(ids []task.JobID, stored []ArchivePage) {
 				s.index(&s.jobs, uint32(n))
 			} else {
 				n, _ := s.state.Chains.ByID(id)
-				pages.Put(&s.chains.Table, uint32(n), s.Chain(n)).Page = page
+				stub := s.Chain(n)
+				if s.state.Chains.At(n).Access != nil {
+					stub.Name = 0
+				}
+				pages.Put(&s.chains.Table, uint32(n), stub).Page = page
 				s.index(&s.chains, uint32(n))
 			}
 		}

@@ -68,6 +68,7 @@ type Chain struct {
 	Retention Retention `msgpack:"K,omitempty" since:"2"`
 
 	Refereeing Refereeing `msgpack:"F,omitempty" since:"4"`
+	Access     *Access    `msgpack:"A,omitempty" since:"5"` // nil if it was submitted as a public chain; replaced, but never modified
 }
 
 // Step is one of a chain.
@@ -102,7 +103,14 @@ type jobKind struct {
 
 func (s *Chains) kindOf(job task.JobNumber) jobKind {
 	j := s.work.jobs.At(job)
-	return jobKind{j.Project, task.Sum(j.Spec)}
+	return newJobKind(j.Project, s.work.specs[job], j.Spec)
+}
+
+func newJobKind(project task.ProjectID, spec *task.JobSpec, encoded []byte) jobKind {
+	if spec.Private != nil {
+		encoded = withoutSalt(spec)
+	}
+	return jobKind{project, task.Sum(encoded)}
 }
 
 func newChains(s *State) Chains {
@@ -141,6 +149,12 @@ func (c *SubmitChain) apply(s *State) Answer {
 	}
 	if s.Chains.exists(chain.ID) {
 		return refuse(jobExists, chain.ID)
+	}
+	if why := s.cluster.refusePrivacy(spec.Privacy()); why != nil {
+		return refusal(why)
+	}
+	if p := spec.Privacy(); p != nil {
+		chain.Access = new(s.cluster.newAccess(p))
 	}
 	for i := range spec.Steps {
 		step := &spec.Steps[i]
@@ -227,7 +241,7 @@ func (s *Chains) beginRound(c *BeginRound) {
 		return
 	}
 	round := Round{Step: c.Step}
-	if alike := s.alike[jobKind{chain.Project, task.Sum(encoded)}]; len(alike) > 0 {
+	if alike := s.alike[newJobKind(chain.Project, spec, encoded)]; len(alike) > 0 {
 		round.Job = alike[len(alike)-1]
 	}
 	round.Reused = round.Job != 0 && s.work.mayTakeOver(round.Job)
@@ -241,6 +255,9 @@ func (s *Chains) beginRound(c *BeginRound) {
 		round.Job = s.work.addJob(job, spec, spec.Split.Index())
 	}
 	s.indexRound(pages.Append(&s.rounds, round))
+	if spec.Private != nil {
+		s.passOnAccess(round.Job)
+	}
 }
 
 func (s *Chains) indexRound(place uint32) {

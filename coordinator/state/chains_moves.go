@@ -70,7 +70,9 @@ func (s *Chains) move(step StepNumber) (m Move, due bool) {
 	if last != nil && !last.Ended {
 		return s.endMove(m, last.Job)
 	}
-	if owner := s.chainOf(step).Account; !s.work.registry.MayPublish(s.work.registry.accounts.At(owner).Key) {
+	owner := s.work.registry.accounts.At(s.chainOf(step).Account).Key
+	withdrawn := func(l task.Link) bool { return m.Round == 0 && !s.archive.state.MayFollow(owner, x.spec, l) }
+	if !s.work.registry.MayPublish(owner) || slices.ContainsFunc(x.spec.After, withdrawn) {
 		m.Kind, m.Stop = MoveStop, task.Stop{Cause: task.StopNotAllowed, Step: x.spec.Name}
 		return m, true
 	}

@@ -16,6 +16,9 @@ func (c *chaos) submitChain() {
 	var chain task.Chain
 	for i := range 1 + c.rnd.IntN(3) {
 		step := task.Step{Name: fmt.Sprint("step", i), Job: *spec(1, 1), Rounds: uint32(c.rnd.IntN(3))}
+		if n := c.s.Chains.Len(); n%3 == 2 && c.s.Version() >= 5 {
+			step.Job.Private = &task.Privacy{Salt: task.Digest{byte(n)}}
+		}
 		if c.rnd.IntN(3) == 0 {
 			step.Job.Reduce = &task.Reduce{Program: program, Meter: 1, FanIn: 2, Limits: step.Job.Limits}
 		}

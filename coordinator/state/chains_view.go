@@ -72,7 +72,10 @@ func (s *Chains) PlaceOf(job task.JobNumber) *protocol.ChainPlace {
 	if !s.Began(job) {
 		return nil
 	}
-	place := s.uses[job][0]
+	return s.placeAt(s.uses[job][0])
+}
+
+func (s *Chains) placeAt(place uint32) *protocol.ChainPlace {
 	step := s.rounds.At(place).Step
 	x := s.index[step]
 	before, _ := slices.BinarySearch(x.rounds, place)

@@ -302,10 +302,16 @@ func since(c Command, version uint16) uint16 {
 			if spec.Collect == task.CollectTable { // a new value of an old field
 				need = max(need, 2)
 			}
+			if spec.Private != nil && spec.BOINC != nil {
+				need = max(need, 5)
+			}
 		}
 	case *SubmitChain:
 		if chain, err := protocol.DecodeChain(c.Chain); err == nil {
 			need = max(need, neededBy(reflect.ValueOf(chain), Newest))
+			if chain.Privacy() != nil {
+				need = max(need, 5)
+			}
 			for i := range chain.Steps {
 				need = max(need, neededByMeter(chain.Steps[i].Job.Meter))
 			}

@@ -18,10 +18,35 @@ type Access struct {
 	Commitment uint64      `msgpack:"c,omitempty" since:"4"` // see protocol.PrivateView
 }
 
+// hides reports whether something private is still unpublished.
+func (a *Access) hides(now task.Millis) bool { return a.Opens == 0 || now < a.Opens }
+
+// newAccess returns the access to a private job or chain that is being submitted. Until cluster version 5, the policy set a
+// date without the owner's consent.
+func (c *Cluster) newAccess(p *task.Privacy) Access {
+	after := p.PublicAfter
+	if c.Version < 5 {
+		after = c.privacyLimit()
+	}
+	if after == 0 {
+		return Access{}
+	}
+	return Access{Opens: c.Now + after}
+}
+
+func (c *Cluster) privacyLimit() task.Millis { return task.Millis(c.Policy.Private) * charter.Day }
+
+// refusePrivacy rejects a job or chain whose owner has not agreed to the policy's limit.
+func (c *Cluster) refusePrivacy(p *task.Privacy) *Refusal {
+	if c.Version >= 5 && p.Outlasts(c.privacyLimit()) {
+		return because(privateTooLong, c.Policy.Private)
+	}
+	return nil
+}
+
 // Hidden reports whether a job is private, and has not been published.
 func (s *jobTable) Hidden(n task.JobNumber) bool {
-	opens := s.owner(n).Access.Opens
-	return s.specs[n].Private != nil && (opens == 0 || s.cluster.Now < opens)
+	return s.specs[n].Private != nil && s.owner(n).Access.hides(s.cluster.Now)
 }
 
 // PrivateJobs iterates over the jobs in memory that were submitted as private ones, including their examinations.
@@ -39,15 +64,16 @@ func (s *jobTable) PrivateJobs() iter.Seq[task.JobNumber] {
 // they compute its tasks, and so may its moderators and admins.
 func (s *State) MayRead(n task.JobNumber, reader task.Key) bool {
 	j := s.Work.owner(n)
-	if !s.Work.Hidden(n) {
-		return true
-	}
-	return !reader.IsZero() && (s.Registry.MayReferee(reader, j.Account) || slices.Contains(j.Access.Readers, reader) || s.cluster.Role(reader) >= protocol.RoleModerator)
+	return !s.Work.Hidden(n) || s.isReader(reader, j.Account, &j.Access)
 }
 
-// refuseSequel rejects a job that would be more or less public than the sweep that it continues. Once a sweep is published,
-// the salt tells a retry of one of its jobs from a new job that was meant to be private.
-func (s *State) refuseSequel(spec *task.JobSpec) *Refusal {
+func (s *State) isReader(key task.Key, owner task.AccountID, access *Access) bool {
+	return !key.IsZero() && (s.Registry.MayReferee(key, owner) || slices.Contains(access.Readers, key) || s.cluster.Role(key) >= protocol.RoleModerator)
+}
+
+// refuseAudience rejects a job that would be more or less public than the sweep that it continues, or than the policy allows.
+// Once a sweep is published, the salt tells a retry of one of its jobs from a new job that was meant to be private.
+func (s *State) refuseAudience(spec *task.JobSpec) *Refusal {
 	first, ok := s.JobByID(spec.Continues)
 	hasSameSalt := func(n task.JobNumber) bool {
 		return !s.Forgotten(n) && s.Work.specs[n].Private != nil && s.Work.specs[n].Private.Salt == spec.Private.Salt
@@ -61,21 +87,32 @@ func (s *State) refuseSequel(spec *task.JobSpec) *Refusal {
 	case spec.Private != nil && !s.Forgotten(first) && !slices.ContainsFunc(s.Archive.Sweep(spec.Continues), hasSameSalt):
 		return because(continuesPublished, spec.Continues)
 	}
+	if s.Work.inheritedAccess(spec) != nil {
+		return nil
+	}
+	return s.cluster.refusePrivacy(spec.Private)
+}
+
+// inheritedAccess returns the access to the private sweep that a job continues, or nil. A forgotten job's readers may be out
+// of date, so it passes on none.
+func (s *Work) inheritedAccess(spec *task.JobSpec) *Access {
+	if first, ok := s.numbers[spec.Continues]; ok && !s.isForgotten(first) && s.specs[first].Private != nil {
+		return &s.jobs.At(first).Access
+	}
 	return nil
 }
 
-// notePrivacy sets the access to a new job. A job that continues a private sweep has the same readers. A forgotten job's
-// readers may be out of date, so it passes on none.
+// notePrivacy sets the access to a new job.
 func (s *Work) notePrivacy(j *Job, spec *task.JobSpec) {
 	if spec.Private == nil {
 		s.registry.makePublic(j.Map, j.Reduce, j.Examiner)
 		return
 	}
 	s.cluster.HasPrivate = true
-	if first, ok := s.numbers[spec.Continues]; ok && !s.isForgotten(first) && s.specs[first].Private != nil {
-		j.Access.Readers, j.Access.Opens = s.jobs.At(first).Access.Readers, s.jobs.At(first).Access.Opens
-	} else if days := s.cluster.Policy.Private; days > 0 && j.Of == 0 {
-		j.Access.Opens = s.cluster.Now + task.Millis(days)*charter.Day
+	if sweep := s.inheritedAccess(spec); sweep != nil {
+		j.Access.Readers, j.Access.Opens = sweep.Readers, sweep.Opens
+	} else if j.Of == 0 {
+		j.Access = s.cluster.newAccess(spec.Private)
 	}
 }
 
@@ -106,7 +143,7 @@ func (s *Work) concealRelease(stage task.StageID, a *protocol.AnnouncedRelease, 
 	a.LevelRoot = tree.Root()
 }
 
-// ShareJob changes who may read a private job and the rest of its sweep.
+// ShareJob changes who may read a private chain, or a private job and the rest of its sweep.
 type ShareJob struct {
 	Request `msgpack:"q"`
 	Share   protocol.Share `msgpack:"s"`
@@ -114,6 +151,9 @@ type ShareJob struct {
 
 func (c *ShareJob) apply(s *State) Answer {
 	id := c.Share.Job
+	if chain, ok := s.Chains.ByID(id); ok && s.Chains.At(chain).Access != nil {
+		return c.shareChain(s, chain)
+	}
 	n, ok := s.JobByID(id)
 	if !ok && !s.Chains.exists(id) {
 		return refuse(noSuchJob, id)
@@ -128,32 +168,51 @@ func (c *ShareJob) apply(s *State) Answer {
 	if !s.Work.Hidden(n) {
 		return Answer{Job: id, Existed: true}
 	}
-	var readers []task.Key
-	for _, key := range slices.Concat(j.Access.Readers, c.Share.Add) {
-		if !slices.Contains(readers, key) && !slices.Contains(c.Share.Remove, key) {
-			readers = append(readers, key)
-		}
+	if place := s.Chains.PlaceOf(n); place != nil {
+		return refuse(shareTheChain, id, place.Chain)
 	}
-	if len(readers) > task.MaxNamed {
-		return refuse(tooManyReaders, task.MaxNamed)
+	readers, why := c.change(j.Access.Readers)
+	if why != nil {
+		return refusal(why)
 	}
 	first := id
 	if !spec.Continues.IsZero() {
 		first = spec.Continues
 	}
 	for _, k := range s.Archive.Sweep(first) {
-		if !s.Forgotten(k) && s.Work.Hidden(k) {
-			s.Work.share(k, readers, c.Share.Publish)
+		if s.Forgotten(k) {
+			continue
 		}
+		opens := s.Work.jobs.At(k).Access.Opens
+		if c.Share.Publish {
+			opens = s.cluster.Now
+		}
+		s.Work.share(k, readers, opens)
 	}
 	return Answer{Job: id}
 }
 
-func (s *Work) share(n task.JobNumber, readers []task.Key, publish bool) {
+// change returns the new list of readers.
+func (c *ShareJob) change(old []task.Key) (readers []task.Key, _ *Refusal) {
+	for _, key := range slices.Concat(old, c.Share.Add) {
+		if !slices.Contains(readers, key) && !slices.Contains(c.Share.Remove, key) {
+			readers = append(readers, key)
+		}
+	}
+	if len(readers) > task.MaxNamed {
+		return nil, because(tooManyReaders, task.MaxNamed)
+	}
+	return readers, nil
+}
+
+// share sets who may read a job, unless it is public already.
+func (s *Work) share(n task.JobNumber, readers []task.Key, opens task.Millis) {
+	if !s.Hidden(n) {
+		return
+	}
 	j := s.jobs.Edit(n)
-	j.Access.Readers = readers
-	if publish {
-		j.Access.Opens = s.cluster.Now
+	j.Access.Readers, j.Access.Opens = readers, opens
+	if !s.Hidden(n) {
 		s.log.add(&protocol.AnnouncedPublication{Job: j.ID})
 	}
 }

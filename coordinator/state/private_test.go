@@ -15,7 +15,7 @@ func (w *world) submitPrivate() task.JobNumber {
 	return w.submit(s)
 }
 
-func TestThePolicyLimitsOnlyLaterPrivateJobs(t *testing.T) {
+func TestThePolicyPublishesOnlyJobsWhoseOwnersAgreed(t *testing.T) {
 	w := newWorld(t)
 	w.raise()
 	earlier := w.submitPrivate()
@@ -25,13 +25,47 @@ func TestThePolicyLimitsOnlyLaterPrivateJobs(t *testing.T) {
 	for range 10 {
 		w.pass(charter.Day) // until the policy is in force
 	}
-	later := w.submitPrivate()
+	s := spec(2, 2)
+	for _, after := range []task.Millis{0, 31 * charter.Day} {
+		s.Private = &task.Privacy{Salt: task.Digest{2}, PublicAfter: after}
+		w.refusedAs(protocol.CodeInvalid, &state.SubmitJob{Request: w.request(publisher), Project: "science", Spec: protocol.EncodeSpec(s)})
+		w.refusedAs(protocol.CodeInvalid, w.chainOf(task.Step{Name: "only", Job: *s}))
+	}
+	s.Private.PublicAfter = 30 * charter.Day
+	later := w.submit(s)
 	for day := range 32 {
 		s := w.copied()
 		if s.MayRead(earlier, task.Key{}) || s.MayRead(later, task.Key{}) != (day >= 30) {
 			t.Fatalf("on day %d, the public may read the earlier job: %t; the later one: %t", day, s.MayRead(earlier, task.Key{}), s.MayRead(later, task.Key{}))
 		}
 		w.pass(charter.Day)
+	}
+}
+
+func (w *world) chainOf(steps ...task.Step) state.Command {
+	return &state.SubmitChain{Request: w.request(publisher), Project: "science", Chain: protocol.EncodeChain(&task.Chain{Steps: steps})}
+}
+
+func TestAStepReadsOnlyWhatItsReadersMay(t *testing.T) {
+	w := newWorld(t)
+	w.raise()
+	source, _ := w.s.Job(w.submitPrivate())
+	step := task.Step{Name: "only", Job: *spec(2, 2), After: []task.Link{{Name: "source", Job: source.ID}}}
+	if w.s.MayFollow(publisher, &step, step.After[0]) {
+		t.Error("a public step may read a private job")
+	}
+	w.must(w.chainOf(step))
+	if moves := w.s.Chains.Moves(); len(moves) != 1 || moves[0].Stop.Cause != task.StopNotAllowed {
+		t.Errorf("want the step to stop, got %+v", moves)
+	}
+	step.Job.Private = &task.Privacy{Salt: task.Digest{2}}
+	colleague := key(150)
+	for _, share := range []protocol.Share{{Add: []task.Key{colleague}}, {Remove: []task.Key{colleague}}} {
+		share.Job = source.ID
+		w.must(&state.ShareJob{Request: w.request(publisher), Share: share})
+		if got := w.s.MayFollow(colleague, &step, step.After[0]); got != (share.Add != nil) {
+			t.Errorf("after %+v, the colleague's step may read the job: %t", share, got)
+		}
 	}
 }
 

@@ -34,10 +34,8 @@ func (s *State) ProgramDigests(fn func(task.Digest)) {
 		needed[runtime] = true
 	}
 	for spec := range s.Chains.Unfinished() {
-		examiner, _ := spec.Examiner()
-		needed[spec.Program], needed[examiner] = true, true
-		if spec.Reduce != nil {
-			needed[spec.Reduce.Program] = true
+		if spec.Private == nil {
+			JobPrograms(spec, func(program task.Digest) { needed[program] = true })
 		}
 	}
 	for id, v := range s.Registry.versions.From(1) {

@@ -113,6 +113,8 @@ const (
 	tooManyInvitations
 	memberIsHost
 	continuesPublished
+	privateTooLong
+	shareTheChain
 )
 
 // phrase identifies words that complete the text of a reason. These numbers are stored too.
@@ -259,6 +261,8 @@ var reasons = map[reason]struct {
 	outputsTooLarge:       {protocol.CodeTooLarge, "the task's files exceed its output limit of %d bytes"},
 	jobIsPublic:           {protocol.CodeConflict, "job %s is not a private job whose results are kept, so there is nothing to share"},
 	tooManyReaders:        {protocol.CodeTooLarge, "a private job can have %d readers; remove some first"},
+	privateTooLong:        {protocol.CodeInvalid, "this cluster keeps jobs private for at most %d days; to agree to that, set --public-after, or public_after in a job file"},
+	shareTheChain:         {protocol.CodeInvalid, "job %s is part of the chain %s; share or publish that chain instead"},
 	continuesPrivate:      {protocol.CodeInvalid, "job %s is private, so a job that continues it must be private too"},
 	badInvitation:         {protocol.CodeNotAllowed, "this invitation has expired, has been used, or was not copied completely; ask the cluster's operator for a new one"},
 	tooManyInvitations:    {protocol.CodeTooLarge, "%d invitations are open already; withdraw some, or wait until they expire"},

@@ -175,7 +175,7 @@ func (c *SubmitJob) apply(s *State) Answer {
 	if !spec.Continues.IsZero() && s.Archive.byID(spec.Continues).Project != project {
 		return refuse(noJobToContinue, c.Project, spec.Continues)
 	}
-	if why := s.refuseSequel(spec); why != nil {
+	if why := s.refuseAudience(spec); why != nil {
 		return refusal(why)
 	}
 	job, why := s.Work.newJob(id, s.Registry.accountOf[c.Request.Key], project, spec)

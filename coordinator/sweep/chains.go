@@ -83,7 +83,7 @@ func (s *chaining) command(ctx context.Context, m state.Move) (state.Command, er
 
 // begin makes the results that a round reads readable for volunteers.
 func (s *chaining) begin(ctx context.Context, m state.Move) (state.Command, error) {
-	files, read := m.Kept, publication{public: s.public, results: s.outputs}
+	files, read := m.Kept, s.publicationFor(&m.Spec.Job)
 	for _, from := range m.Reads {
 		result, places, err := s.resultOf(ctx, from.Job, task.MaxResultTasks)
 		if err != nil {

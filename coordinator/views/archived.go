@@ -31,10 +31,12 @@ func Record(v *state.State, id task.JobID) (r archive.Record, err error) {
 	h, _ := v.Holding(id)
 	publisher := v.Account(h.Account).Key
 	var view protocol.JobView
-	if h.IsChain {
+	if h.IsChain && v.Chains.Hidden(h.Chain) { // its names and specifications are erased
+		view = ChainRow(v, h.Chain, task.Key{})
+	} else if h.IsChain {
 		view, r.Spec = chainView(v, h.Chain, publisher, &Census{}), protocol.EncodeChain(v.Chains.Spec(h.Chain))
-		r.Row, err = json.Marshal(ChainRow(v, h.Chain))
-	} else if v.Work.Hidden(h.Job) { // its name and specification are erased
+		r.Row, err = json.Marshal(ChainRow(v, h.Chain, task.Key{}))
+	} else if v.Work.Hidden(h.Job) { // likewise
 		view = Job(v, h.Job, task.Key{}, &Census{})
 	} else {
 		j, _ := v.Job(h.Job)

@@ -22,17 +22,17 @@ func (s *Reader) withChain(text string, fn func(*state.State, state.ChainNumber)
 	return isChain
 }
 
-// Chain returns the public view of the chain with the given ID, if there is such a chain.
-func (s *Reader) Chain(id string) (protocol.JobView, bool) {
+// Chain returns what the reader may see of the chain with the given ID, if there is such a chain.
+func (s *Reader) Chain(id string, reader task.Key) (protocol.JobView, bool) {
 	if s.WithJob(id, func(*state.State, task.JobNumber) {}) == nil {
 		return protocol.JobView{}, false // a plain job, whose status can be expensive
 	}
-	view, err := s.Status(id, task.Key{})
+	view, err := s.Status(id, reader)
 	return view, err == nil && view.Chain != nil
 }
 
 // ChainRow returns a chain's summary. Its cost does not grow with the number of steps and rounds.
-func ChainRow(v *state.State, n state.ChainNumber) protocol.JobView {
+func ChainRow(v *state.State, n state.ChainNumber, reader task.Key) protocol.JobView {
 	c := v.Chains.At(n)
 	out := protocol.JobView{
 		Job: c.ID, Name: c.Name, Project: v.Project(c.Project).Name, Publisher: v.Account(c.Account).Key, Class: v.Shares.ClassOf(c.Project),
@@ -47,16 +47,21 @@ func ChainRow(v *state.State, n state.ChainNumber) protocol.JobView {
 	case c.State == state.JobDone:
 		out.Chain.MaxRounds = out.Chain.Rounds
 	}
-	addRetention(v, &out, task.Key{})
+	addRetention(v, &out, reader)
+	if c.Access != nil {
+		return withPrivacy(out, c.Access, v.Chains.Hidden(n), v.MayReadChain(n, reader), reader)
+	}
 	return out
 }
 
 // chainView returns everything that the reader may see of a chain.
 func chainView(v *state.State, n state.ChainNumber, reader task.Key, there *Census) protocol.JobView {
-	out := ChainRow(v, n)
+	out := ChainRow(v, n, reader)
+	if out.Withheld() {
+		return out
+	}
 	out.Salt = v.Chains.At(n).Refereeing.SaltBytes()
 	out.Reason = visibleReason(v, v.Chains.At(n).Reason, out.Publisher, reader)
-	addRetention(v, &out, reader)
 	var roots [][]task.RoundRoots
 	for step, spec := range v.Chains.Steps(n) {
 		one := protocol.StepView{Name: spec.Name, MaxRounds: spec.Rounds, Rounds: []protocol.RoundView{}}

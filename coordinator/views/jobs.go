@@ -47,7 +47,13 @@ func (s *Reader) Status(id string, reader task.Key) (protocol.JobView, error) {
 // Spec returns the encoded specification of a job or a chain.
 func (s *Reader) Spec(id string, reader task.Key) (spec []byte, err error) {
 	var refused error
-	isChain := s.withChain(id, func(v *state.State, n state.ChainNumber) { spec = protocol.EncodeChain(v.Chains.Spec(n)) })
+	isChain := s.withChain(id, func(v *state.State, n state.ChainNumber) {
+		if v.MayReadChain(n, reader) {
+			spec = protocol.EncodeChain(v.Chains.Spec(n))
+		} else {
+			refused = errPrivate(v.Chains.At(n).ID)
+		}
+	})
 	if !isChain {
 		err = s.WithJob(id, func(v *state.State, n task.JobNumber) {
 			j, _ := v.Job(n)
@@ -129,7 +135,7 @@ func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView 
 		Job: j.ID, Name: spec.Name, Project: v.Project(j.Project).Name, Publisher: owner, Class: v.Shares.ClassOf(j.Project), State: jobStates[j.State],
 		Submitted: j.Submitted, Finished: j.Finished, Due: j.Terms.Due, Late: j.Terms.Due != 0 && j.Finished > j.Terms.Due, Continues: spec.Continues,
 		Replicate: spec.Check.Replicate, Bound: spec.Check.Bound, Collect: cmp.Or(spec.Collect, task.CollectFiles), AllLevels: spec.Levels(),
-		PartOf: v.Chains.PlaceOf(n), CPUDifference: cpuDifference(v, j, reader), TrustedSites: spec.Check.TrustedSites, Sites: siteResults(v, j),
+		PartOf: v.PlaceFor(n, reader), CPUDifference: cpuDifference(v, j, reader), TrustedSites: spec.Check.TrustedSites, Sites: siteResults(v, j),
 	}
 	if spec.Packed() {
 		out.Calls = spec.Rows()
@@ -178,7 +184,7 @@ func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView 
 		out.Compare = spec.Compare.Program
 	}
 	if spec.Private != nil {
-		return withPrivacy(v, n, out, reader)
+		return withPrivacy(out, &j.Access, v.Work.Hidden(n), v.MayRead(n, reader), reader)
 	}
 	return out
 }

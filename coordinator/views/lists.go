@@ -80,7 +80,7 @@ func (s *Reader) rows(ctx context.Context, stubs []state.Stub, name string, read
 				if n, ok := v.JobByID(id); ok {
 					rows[i] = Job(v, n, reader, there)
 				} else if n, ok := v.Chains.ByID(id); ok {
-					rows[i], chains[id] = ChainRow(v, n), &rows[i]
+					rows[i], chains[id] = ChainRow(v, n, reader), &rows[i]
 					explainProblem(&rows[i], there.outage)
 				} else if stub, ok := v.Archive.Find(id); ok {
 					rows[i], archived[id] = stubRow(v, stub), &rows[i]
@@ -95,7 +95,7 @@ func (s *Reader) rows(ctx context.Context, stubs []state.Stub, name string, read
 	s.Node.View(func(v *state.State) { // a chain waits for whatever its first running job waits for
 		for _, n := range v.ActiveJobs() {
 			if place := v.Chains.PlaceOf(n); place != nil {
-				if row := chains[place.Chain]; row != nil && row.WaitsFor == "" {
+				if row := chains[place.Chain]; row != nil && row.WaitsFor == "" && !row.Withheld() {
 					explainWait(v, n, row, reader, there)
 				}
 			}

@@ -105,8 +105,7 @@ func keptRow(v *state.State, h state.Holding, reader task.Key) protocol.JobView 
 	if !h.IsChain {
 		return jobRow(v, h.Job, reader)
 	}
-	out := ChainRow(v, h.Chain)
-	addRetention(v, &out, reader)
+	out := ChainRow(v, h.Chain, reader)
 	out.Stored = stored(v, h)
 	return out
 }

@@ -2,6 +2,7 @@
 # 3 x 4 x 2 x 3 = 72 tasks, one a setting; README.md says what must come out.
 name: digits
 project: examples
+public: yes # everyone can read this job; remove this line to keep yours private
 program: train.wasm
 args: ["{hidden}", "{rate}", "{decay}", "{seed}"]
 inputs: [digits.csv]

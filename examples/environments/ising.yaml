@@ -1,4 +1,5 @@
 project: examples
+public: yes # everyone can read this job; remove this line to keep yours private
 program: ising.py
 requirements: requirements.txt
 args: [--temperature, "{temperature}"]

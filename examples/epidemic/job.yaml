@@ -1,5 +1,6 @@
 name: epidemic
 project: examples
+public: yes # everyone can read this job; remove this line to keep yours private
 program: sir.py
 args: ["{beta}", "{seed}", "{gamma}"]
 split:

@@ -2,6 +2,7 @@
 # examples/mnist/fetch.sh gets the data; README.md says what must come out.
 name: evolution
 project: examples
+public: yes # everyone can read this job; remove this line to keep yours private
 rounds: 60
 program: compete.wasm
 args: ["{round}", "{index}", "4096"] # images on which a task's mutants compete

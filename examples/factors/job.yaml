@@ -2,6 +2,7 @@
 # 100 tasks of 20 numbers; README.md says what must come out.
 name: factors
 project: examples
+public: yes # everyone can read this job; remove this line to keep yours private
 program: factor.wasm
 args: ["{from}", "{to}"]
 split:

@@ -2,6 +2,7 @@
 # examples/mnist/fetch.sh gets the data; README.md says what must come out.
 name: federated
 project: examples
+public: yes # everyone can read this job; remove this line to keep yours private
 rounds: 24
 program: train.wasm
 args: ["{round}", "{index}", "10", "1", "32", "0.4"] # clients, epochs, batch size, learning rate

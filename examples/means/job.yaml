@@ -2,6 +2,7 @@
 # 1,797 images, 100 lines a task: 18 tasks; README.md says what must come out.
 name: means
 project: examples
+public: yes # everyone can read this job; remove this line to keep yours private
 program: tally.wasm
 split:
   lines: {file: ../digits/digits.csv, per_task: 100, path: digits.csv}

@@ -2,6 +2,7 @@
 # cluster.sh makes the program and the templates, and puts this file beside them.
 name: primer3
 project: examples
+public: yes # everyone can read this job; remove this line to keep yours private
 program: primer3_core.wasm
 split:
   lines: {file: templates.txt, per_task: 9} # a record has three lines

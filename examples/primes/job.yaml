@@ -2,6 +2,7 @@
 # 50 tasks of two million numbers; README.md says what must come out.
 name: primes
 project: examples
+public: yes # everyone can read this job; remove this line to keep yours private
 program: count.wasm
 args: ["{from}", "{to}"]
 split:

@@ -26,7 +26,7 @@ func TestLargeResultCrossesLongLines(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	submit := c.start(c.nodes[0], "submit", "job", "submit", "job.yaml", "--json", "--server", c.address.String())
+	submit := c.start(c.nodes[0], "submit", "job", "submit", "job.yaml", "--public", "--json", "--server", c.address.String())
 	var id task.JobID
 	if err := id.UnmarshalText([]byte(c.awaitOutput(submit, `"job":"\w+`)[len(`"job":"`):])); err != nil {
 		t.Fatal(err)

@@ -66,7 +66,7 @@ func (c *cluster) submit(j *job) error {
 		text = append(text, "inputs: [input]\n"...)
 	}
 	c.must(os.WriteFile(c.path("job.yaml"), text, 0o600))
-	id, err := c.sheaf("job", "submit", "job.yaml", "--sample", "off")
+	id, err := c.sheaf("job", "submit", "job.yaml", "--public", "--sample", "off")
 	if err == nil {
 		j.id = string(id)
 		c.jobs = append(c.jobs, j)

@@ -204,9 +204,9 @@ func (f *Cluster) ReplaceCoordinator(ctx context.Context, i int, name string) er
 	return nil
 }
 
-// SubmitJob submits a job from a file in the fleet's folder, as a person would.
+// SubmitJob submits a job from a file in the fleet's folder. It is public, because the laboratory watches it without a key.
 func (f *Cluster) SubmitJob(ctx context.Context, file, keyFile string) (id task.JobID, err error) {
-	last, err := f.Command(ctx, "job", "submit", file, "--json", "--server", strings.Join(f.URLs(), ","), "--account", keyFile)
+	last, err := f.Command(ctx, "job", "submit", file, "--public", "--json", "--server", strings.Join(f.URLs(), ","), "--account", keyFile)
 	if err != nil {
 		return id, err
 	}

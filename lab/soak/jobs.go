@@ -101,7 +101,7 @@ func (s *soak) runJobs(ctx context.Context, w workload) error {
 // submit writes a job file with the given keys, and submits it.
 func (s *soak) submit(ctx context.Context, j *job, keys string) error {
 	// A program that opens files would get contract w2, which simulated hosts do not offer.
-	text := fmt.Sprintf("project: %s\nprogram: noise.wasm\ncontract: w1\nseed: %d\n%s", j.project, j.seed, keys)
+	text := fmt.Sprintf("project: %s\nprogram: noise.wasm\ncontract: w1\npublic: yes\nseed: %d\n%s", j.project, j.seed, keys)
 	if err := os.WriteFile(filepath.Join(s.Dir, j.file()), []byte(text), 0o644); err != nil {
 		return err
 	}

@@ -7,12 +7,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/ed25519"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"slices"
 	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
@@ -150,6 +148,7 @@ func (a *Account) submitJob(ctx context.Context, plan *publisher.Plan, within ta
 // SubmitOnce uploads a plan's blobs and submits it, after Provide has been called with the same programs. If a job of
 // this name was submitted in the same way within state.SessionKept, the error has protocol.CodeReusedNumber.
 func (a *Account) SubmitOnce(ctx context.Context, plan *publisher.Plan, say sayFunc) (task.JobID, error) {
+	plan.Protect()
 	return againIfMissing(ctx, func(ctx context.Context) (task.JobID, error) {
 		defer a.hold(ctx, plan.Blobs)()
 		if err := a.uploadAll(ctx, plan.Blobs, plan.Spec.Private != nil, say); err != nil {
@@ -170,13 +169,7 @@ func (a *Account) provideJob(ctx context.Context, plan *publisher.Plan, say sayF
 	if err := plan.Consent(nil); err != nil {
 		return err
 	}
-	if plan.Spec.Private != nil {
-		if v, err := a.View(ctx); err != nil || !v.Private {
-			return cmp.Or(err, errors.New("this cluster is too old for private jobs, so nothing was uploaded; ask its operator to upgrade all coordinators"))
-		}
-		a.Remote.SignReads()
-		plan.HideApps()
-	}
+	plan.Protect()
 	if plan.Spec.Stdin != "" || plan.Spec.Image != nil || plan.Keep != 0 {
 		if err := a.requireMeter(ctx, wasm.FolderMeter, "the stdin, image and keep settings yet"); err != nil {
 			return err
@@ -186,10 +179,7 @@ func (a *Account) provideJob(ctx context.Context, plan *publisher.Plan, say sayF
 }
 
 func (a *Account) request(ctx context.Context, session *remote.Session, plan *publisher.Plan, within task.Millis) (task.JobID, error) {
-	if p := plan.Spec.Private; p != nil && p.Salt.IsZero() {
-		plan.Spec.Private = new(*p)
-		_, _ = rand.Read(plan.Spec.Private.Salt[:]) // it never fails
-	}
+	publisher.Salt(&plan.Spec)
 	request := protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within, Keep: plan.Keep, Refereeing: a.refereeing(plan.Strict)}
 	return a.submit(ctx, session, protocol.PurposeSubmit, request, request.Spec, plan.Strict, plan.Blobs)
 }
@@ -211,8 +201,11 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, wi
 
 func (a *Account) submitSteps(ctx context.Context, plan *publisher.ChainPlan, say sayFunc) (task.JobID, error) {
 	defer a.hold(ctx, plan.Blobs)()
-	if slices.ContainsFunc(JobsOf(&plan.Chain), func(j *task.JobSpec) bool { return j.Private != nil }) {
-		return task.JobID{}, publisher.CodeUsage.Errorf("a chain cannot be private, so nothing was uploaded; submit its steps one by one, or use a cluster for members only")
+	if err := plan.Protect(); err != nil {
+		return task.JobID{}, publisher.CodeUsage.Errorf("%w", err)
+	}
+	for _, job := range JobsOf(&plan.Chain) {
+		publisher.Salt(job)
 	}
 	if err := a.provide(ctx, plan.Project, &plan.Blobs, plan.Versions, plan.NeedsSetup(), say, JobsOf(&plan.Chain)...); err != nil {
 		return task.JobID{}, err
@@ -236,6 +229,9 @@ func JobsOf(chain *task.Chain) (jobs []*task.JobSpec) {
 // provide adapts jobs to what the cluster supports, creates their project, uploads their files, and publishes their
 // programs. The jobs get the meters that MeterFor chooses.
 func (a *Account) provide(ctx context.Context, project string, blobs *[]publisher.Blob, versions []publisher.Version, needsSetup bool, say sayFunc, jobs ...*task.JobSpec) error {
+	if err := a.checkPrivacy(ctx, jobs[0]); err != nil {
+		return err
+	}
 	if err := a.fit(ctx, needsSetup, say, jobs); err != nil {
 		return err
 	}

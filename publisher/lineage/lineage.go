@@ -49,7 +49,12 @@ type Job struct {
 
 // Matches reports whether a specification is the one that the job's sources were traced by.
 func (j *Job) Matches(spec *task.JobSpec) bool {
-	return j.step != nil && bytes.Equal(protocol.EncodeSpec(spec), protocol.EncodeSpec(j.step.Round(j.round, spec.Results)))
+	if j.step == nil {
+		return false
+	}
+	want := j.step.Round(j.round, spec.Results)
+	want.Private = spec.Private // a reused job has the salt of the chain that began it
+	return bytes.Equal(protocol.EncodeSpec(spec), protocol.EncodeSpec(want))
 }
 
 // Readable reports whether the cluster still has the job's results, and shows them to the reader.

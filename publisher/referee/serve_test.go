@@ -16,7 +16,7 @@ func TestARulingThatTakesTooLongIsLeftToTheVotes(t *testing.T) {
 	spec := &task.JobSpec{Split: task.Split{Kind: task.SplitRange, Range: task.Range{To: 10, Step: 1}}}
 	for age, want := range map[time.Duration]time.Duration{time.Second: 5 * time.Minute, time.Hour: 4 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
-			r := New(account.New(&remote.Remote{}, nil), Config{Cores: 1})
+			r := New(&account.Account{Remote: &remote.Remote{}}, Config{Cores: 1})
 			r.cores <- struct{}{} // another task keeps the only core
 			h := &hearing{view: protocol.JobView{Finished: task.Millis(age.Milliseconds())}}
 			h.job = r.newJob(task.JobID{}, spec, nil)

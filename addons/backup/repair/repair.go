@@ -114,6 +114,8 @@ func (r *Repair) list(ctx context.Context, repaired []protocol.Loss) error {
 
 func (r *Repair) putBack(ctx context.Context, l protocol.Loss) (err error) {
 	switch {
+	case l.Digest.IsZero(): // others are not told which file is lost
+		err = protocol.Refuse(protocol.CodeNotAllowed, "only an admin may repair outputs; give an admin's key with --account")
 	case r.has(l.Digest):
 	case l.For == "":
 		err = errors.New("the coordinators are still finding out what needs it; try again later")

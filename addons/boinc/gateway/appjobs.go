@@ -40,7 +40,7 @@ func (c *contact) splitJobs(st *state.State, attempts []protocol.Attempt) (own [
 const mostSummed = 64 << 20
 
 // writeAppJobs is writeJobs for such attempts.
-func (s *Server) writeAppJobs(ctx context.Context, x *writer, c *contact, jobs []appJob, bases []string, now task.Millis) error {
+func (s *Server) writeAppJobs(ctx context.Context, x *writer, c *contact, jobs []appJob, bases []string, now, until task.Millis) error {
 	from := rotated(bases, uint64(c.host.id))
 	for i, j := range jobs {
 		if !slices.ContainsFunc(jobs[:i], func(earlier appJob) bool { return earlier.version == j.version }) {
@@ -48,7 +48,7 @@ func (s *Server) writeAppJobs(ctx context.Context, x *writer, c *contact, jobs [
 		}
 		for _, in := range j.Task.Inputs {
 			f := formats.File{Digest: in.Digest, Blob: in.Blob, Offset: in.Offset, Length: in.Length}
-			if err := s.writeFile(ctx, x, f, f.Length <= mostSummed, j.spec.Inputs, from); err != nil {
+			if err := s.writeFile(ctx, x, f, access{j.Private, until}, f.Length <= mostSummed, j.spec.Inputs, from); err != nil {
 				return err
 			}
 		}

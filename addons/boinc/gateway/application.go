@@ -115,7 +115,7 @@ func (s *Server) CheckApplication(ctx context.Context, p *protocol.BOINCApplicat
 		return nil, protocol.Refuse(protocol.CodeInvalid, "%v", err)
 	}
 	for _, v := range a.Files() {
-		found, err := s.moduleOf(ctx, v.SHA256)
+		found, err := s.measure(ctx, formats.File{Digest: v.SHA256, Blob: v.SHA256, Length: formats.WholeBlob}, access{})
 		switch {
 		case errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrUnavailable):
 			return nil, protocol.Refuse(protocol.CodeMissingBlob, "%s has not been uploaded", v.File)

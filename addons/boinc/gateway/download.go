@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,7 +63,7 @@ func (s *Server) serveApplication(w http.ResponseWriter, r *http.Request) {
 	sendFile(w, r, io.NewSectionReader(f, 0, info.Size()))
 }
 
-// serveBlob sends a module, or the part of a public blob that is an input.
+// serveBlob sends a module, or the part of a blob that is an input.
 func (s *Server) serveBlob(w http.ResponseWriter, r *http.Request) {
 	digest, err1 := task.ParseDigest(r.PathValue("digest"))
 	offset, err2 := strconv.ParseUint(r.PathValue("offset"), 10, 62)
@@ -75,7 +76,15 @@ func (s *Server) serveBlob(w http.ResponseWriter, r *http.Request) {
 		notNow(w)
 		return
 	}
-	b, err := s.Public.Open(r.Context(), digest)
+	a, ok := s.accessOf(r, formats.File{Blob: digest, Offset: int64(offset), Length: int64(length)})
+	if !ok {
+		http.NotFound(w, r)
+		return
+	}
+	if a.private {
+		w.Header().Set("Cache-Control", "no-store")
+	}
+	b, err := s.store(a).Open(r.Context(), digest)
 	switch {
 	case errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrUnavailable) && s.Node.Serving():
 		http.NotFound(w, r) // the leader knows all coordinators, and has asked them
@@ -98,7 +107,7 @@ func sendFile(w http.ResponseWriter, r *http.Request, content *io.SectionReader)
 	if _, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &from); err == nil && from >= content.Size() {
 		r.Header.Del("Range") // 416 would be the end of the job
 	}
-	w.Header().Set("Cache-Control", answer.Immutable)
+	w.Header().Set("Cache-Control", cmp.Or(w.Header().Get("Cache-Control"), answer.Immutable))
 	answer.SendFile(w, r, content)
 }
 
@@ -108,17 +117,13 @@ type module struct {
 	md5  formats.MD5
 }
 
-func (s *Server) moduleOf(ctx context.Context, digest task.Digest) (module, error) {
-	return s.measure(ctx, formats.File{Digest: digest, Blob: digest, Length: formats.WholeBlob})
-}
-
 // measure returns a file's size and MD5.
-func (s *Server) measure(ctx context.Context, f formats.File) (module, error) {
+func (s *Server) measure(ctx context.Context, f formats.File, a access) (module, error) {
 	m, ok := s.modules.Get(f.Digest)
 	if ok {
 		return m, nil
 	}
-	b, err := s.Public.Open(ctx, f.Blob)
+	b, err := s.store(a).Open(ctx, f.Blob)
 	if err != nil {
 		return m, fmt.Errorf("blob %s: %w", f.Blob.Short(), err)
 	}

@@ -3,7 +3,6 @@ package gateway
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/addons/boinc/formats"
@@ -64,7 +63,7 @@ func aboutLevel(st *state.State, t *task.Task) (work float64, shared []task.Inpu
 }
 
 // writeJobs writes jobs with all that they need: the application, and where each file is.
-func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []job, bases []string, now task.Millis) error {
+func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []job, bases []string, now, until task.Millis) error {
 	writeProgram(x, &c.application.Signed, rotated(bases, uint64(c.host.id)))
 	written := map[task.Digest]bool{}
 	for i := range jobs {
@@ -72,10 +71,13 @@ func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []jo
 		if !slices.ContainsFunc(jobs[:i], func(earlier job) bool { return earlier.app == j.app }) {
 			j.app.write(x, c.application)
 		}
-		files := j.Files()
+		files, a := j.Files(), access{j.Attempts[0].Private, until}
+		for k := range j.Attempts { // applications of older releases refuse this field
+			j.Attempts[k].Private = false
+		}
 		command, fits := j.Argument()
 		if !fits {
-			file, err := s.storeJobFile(ctx, j)
+			file, err := s.storeJobFile(ctx, j, a)
 			if err != nil {
 				return err
 			}
@@ -85,7 +87,7 @@ func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []jo
 			if !written[f.Digest] {
 				written[f.Digest] = true
 				turn := uint64(c.host.id) + uint64(f.Digest[0])
-				if err := s.writeFile(ctx, x, f, f.Length == formats.WholeBlob, j.shared, rotated(bases, turn)); err != nil {
+				if err := s.writeFile(ctx, x, f, a, f.Length == formats.WholeBlob, j.shared, rotated(bases, turn)); err != nil {
 					return err
 				}
 			}
@@ -97,10 +99,10 @@ func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []jo
 }
 
 // storeJobFile makes a job that is too large for a command line a download. It is kept for a day, as unused blobs are.
-func (s *Server) storeJobFile(ctx context.Context, j *job) (formats.File, error) {
+func (s *Server) storeJobFile(ctx context.Context, j *job, a access) (formats.File, error) {
 	b := j.Encode()
 	f := formats.File{Digest: task.Sum(b), Blob: task.Sum(b), Length: int64(len(b))}
-	return f, s.Public.Put(ctx, f.Blob, f.Length, bytes.NewReader(b))
+	return f, s.store(a).Put(ctx, f.Blob, f.Length, bytes.NewReader(b))
 }
 
 // rotated returns the coordinators in the order in which a client is to try them for a download. Clients begin with the
@@ -148,7 +150,7 @@ const (
 
 // writeFile says where a module or an input is. An MD5 means reading the file here, so the inputs of Sheaf's own program
 // go without one: it checks their digests itself.
-func (s *Server) writeFile(ctx context.Context, x *writer, f formats.File, withMD5 bool, shared []task.Input, bases []string) error {
+func (s *Server) writeFile(ctx context.Context, x *writer, f formats.File, a access, withMD5 bool, shared []task.Input, bases []string) error {
 	x.open("file_info")
 	x.text("name", f.Digest.String())
 	if f.Length == formats.WholeBlob {
@@ -159,7 +161,7 @@ func (s *Server) writeFile(ctx context.Context, x *writer, f formats.File, withM
 		x.integer("sticky_lifetime", inputKept)
 	}
 	if withMD5 {
-		m, err := s.measure(ctx, f)
+		m, err := s.measure(ctx, f, a)
 		if err != nil {
 			return err
 		}
@@ -167,7 +169,7 @@ func (s *Server) writeFile(ctx context.Context, x *writer, f formats.File, withM
 		x.text("md5_cksum", string(m.md5))
 	}
 	x.integer("nbytes", f.Length)
-	x.urls("download_url", bases, fmt.Sprintf("%s%s/%d/%d", pathBlob, f.Blob, f.Offset, f.Length))
+	x.urls("download_url", bases, s.link(f, a))
 	x.close("file_info")
 	return nil
 }

@@ -25,7 +25,7 @@ func everyPath(t *testing.T) (requests []string) {
 	digest := task.Sum([]byte(marker)).String()
 	values := map[string][]string{
 		"{$}": {""}, "{terms}": {"0"}, "{digest}": {digest}, "{offset}": {"0"}, "{length}": {"8"}, "{name}": {digest},
-		"{file}": {"tables.xml", "user.gz", "team.gz", "host.gz"},
+		"{until}": {"9999999999999"}, "{tag}": {digest}, "{file}": {"tables.xml", "user.gz", "team.gz", "host.gz"},
 	}
 	for patterns := gateway.Patterns(); len(patterns) > 0; patterns = patterns[1:] {
 		name := parameter.FindString(patterns[0])
@@ -57,9 +57,9 @@ func (p project) askEverywhere(key string, matches func(status int, body string)
 	return found
 }
 
-func (p project) waitForVersion4() {
-	p.WaitFor("version 4", func() (raised bool) {
-		p.Leader().State(func(st *state.State) { raised = st.Version() >= 4 })
+func (p project) waitForVersion5() {
+	p.WaitFor("version 5", func() (raised bool) {
+		p.Leader().State(func(st *state.State) { raised = st.Version() >= 5 })
 		return raised
 	})
 }
@@ -75,22 +75,34 @@ func (p project) submitMarked(path string, privacy *task.Privacy) {
 	p.publisher.Submit(spec)
 }
 
-func TestNoRouteShowsAPrivateJob(t *testing.T) {
+func TestOnlyItsHostsGetAPrivateJob(t *testing.T) {
 	withProject(t, 1, func(p project) {
-		p.waitForVersion4()
+		p.waitForVersion5()
 		c := p.client("ada")
 		hasMarker := func(_ int, body string) bool { return strings.Contains(body, marker) }
 		if err := p.publisher.Upload(protocol.PathPrivateBlobs, p.module); err != nil {
 			p.t.Fatal(err)
 		}
 		p.submitMarked(protocol.PathPrivateBlobs, &task.Privacy{Salt: task.Digest{1}})
-		p.wantIn(p.contact(c), "not <workunit>", "not "+marker)
+		reply := p.contact(c)
+		p.wantIn(reply, "<workunit>", "not "+marker)
+		link := regexp.MustCompile(`boinc/blob/` + task.Sum([]byte(marker)).String() + `/0/8/[^<]+`).FindString(reply)
+		if !hasMarker(p.fetch("/"+link, nil)) {
+			p.t.Errorf("the client cannot download its input from %q", link)
+		}
+		if status, _ := p.fetch("/"+strings.Replace(link, "/0/8/", "/1/7/", 1), nil); status != http.StatusNotFound {
+			p.t.Errorf("a changed link got status %d", status)
+		}
 		if found := p.askEverywhere(c.Authenticator, hasMarker); found != nil {
 			p.t.Errorf("these routes show the private job: %q", found)
 		}
 
+		time.Sleep(time.Duration(p.spec(1, 1).Limits.Deadline)*time.Millisecond + time.Minute) // of virtual time
+		if hasMarker(p.fetch("/"+link, nil)) {
+			p.t.Error("the link still works after the deadline")
+		}
+
 		p.submitMarked(protocol.PathBlobs, nil)
-		p.wantIn(p.contact(c), "<workunit>")
 		if p.askEverywhere(c.Authenticator, hasMarker) == nil {
 			p.t.Error("no route shows the public job either, so this test proves nothing")
 		}
@@ -99,7 +111,7 @@ func TestNoRouteShowsAPrivateJob(t *testing.T) {
 
 func TestAClusterForMembersClosesEveryRoute(t *testing.T) {
 	withProject(t, 1, func(p project) {
-		p.waitForVersion4()
+		p.waitForVersion5()
 		c := p.client("ada")
 		p.submitMarked(protocol.PathBlobs, nil)
 		p.wantIn(string(must(p.operator.TryRead("/give", 0))), "BOINC Manager")
@@ -114,7 +126,7 @@ func TestAClusterForMembersClosesEveryRoute(t *testing.T) {
 // A node that has not replayed its log cannot know that the cluster is for members, but it has the files.
 func TestAStartingNodeServesNoFiles(t *testing.T) {
 	withProject(t, 3, func(p project) {
-		p.waitForVersion4()
+		p.waitForVersion5()
 		p.submitMarked(protocol.PathBlobs, nil)
 		p.operator.Do(protocol.PurposeSetAccess, protocol.SetAccess{MembersOnly: new(true)})
 		time.Sleep(time.Minute) // of virtual time: every node gets its copy

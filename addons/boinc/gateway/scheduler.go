@@ -218,6 +218,7 @@ func (s *Server) followCrossProject(ctx context.Context, c *contact, has state.B
 // translate makes the exchange that a request stands for. It never allows native programs in general.
 func (s *Server) translate(c *contact) *protocol.Exchange {
 	x := &protocol.Exchange{Allow: c.allow, Facts: c.facts}
+	s.Node.View(func(st *state.State) { x.Private = st.Version() >= 5 }) // older coordinators do not know the links to private files
 	if c.application != nil {
 		x.Meter = c.application.Meter
 	}

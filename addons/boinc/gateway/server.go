@@ -87,6 +87,7 @@ func (s *Server) routes() map[string]http.HandlerFunc {
 		"POST /" + pathDelivery:                           s.serveDelivery,
 		"GET /" + pathApplication + "{name}":              s.serveApplication,
 		"GET /" + pathBlob + "{digest}/{offset}/{length}": s.serveBlob,
+		"GET /" + pathBlob + "{digest}/{offset}/{length}/{until}/{tag}": s.serveBlob,
 
 		// Accounts and statistics.
 		"GET /get_project_config.php": s.serveProjectConfig,

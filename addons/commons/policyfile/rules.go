@@ -46,7 +46,7 @@ func rules(p *charter.Policy) []rule {
 		{"", "vouches_per_quarter", "how many other accounts an account may vouch for", number(&p.Vouches)},
 		{"", "notice_days", "advance notice for price changes and for deleting results", number(&p.Notice)},
 		{"", "keep", "retention period for results after a job ends, such as 90d or 2y", days(&p.Keep)},
-		{"", "private", "how long a newly submitted job may stay private, such as 1y", days(&p.Private)},
+		{"", "private", "refuse new jobs that would stay private for longer than this, such as 1y", days(&p.Private)},
 		{"prices", "work_permille", "credits charged per 1,000 credits that volunteers earn", number(&p.Prices.Work)},
 		{"prices", "memory_mib", "memory per task included in that price; twice as much costs double", number(&p.Prices.Memory)},
 		{"prices", "transfer_per_mib", "credits for each MiB of inputs that a task reads", number(&p.Prices.Transfer)},

@@ -25,7 +25,7 @@ func (s *Reader) Overview() protocol.OverviewView {
 			o.Entries, _ = v.Log.Tree()
 			o.Energy = v.Archive.Totals().Electricity.Energy()
 			for _, n := range slices.Backward(v.Chains.Running()) {
-				if chain := views.ChainRow(v, n); len(o.Running) < maxRunningShown/2 {
+				if chain := views.ChainRow(v, n, task.Key{}); len(o.Running) < maxRunningShown/2 {
 					o.Running = append(o.Running, protocol.RunningView{Job: chain.Job, Project: chain.Project, Levels: []protocol.LevelCount{chain.Chain.Progress()}})
 				}
 			}

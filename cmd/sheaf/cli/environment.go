@@ -72,7 +72,7 @@ func AskToPublish(a *terminal.Terminal) func(publisher.Package) error {
 		return nil
 	}
 	return func(p publisher.Package) error {
-		question := fmt.Sprintf("%s %s comes from %s. Anyone will be able to download it from the cluster. Upload it?", p.Name, p.Version, p.Private)
+		question := fmt.Sprintf("%s %s comes from %s. Volunteers will get a copy, and so will everyone if the job is published. Upload it?", p.Name, p.Version, p.Private)
 		return a.Ask(question, errors.New("nothing was uploaded"))
 	}
 }

@@ -112,6 +112,8 @@ class Cluster(Executor):
         `models` are the names of pretrained models that tasks load. `split` is a file or directory that `map` divides
         among the tasks of a script. `gather` is a directory that gets the tasks' files before `Table.wait` returns.
 
+        Jobs are private. `public=True` lets everyone read them, including the functions and data that they send.
+
         `check={"trusted_sites": True}` lets different machines of a site that the operator trusts confirm each other.
 
         `requirements` is a file such as requirements.txt, or a list such as ["scipy", "numba>=0.60"]. Calls that need

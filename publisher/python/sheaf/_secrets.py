@@ -61,4 +61,4 @@ class Environment:
         text = text_of(value)
         for name, secret in self._secret.items():
             if secret == text or (len(secret) >= 2 * MIN_LENGTH and secret in text):
-                raise CannotTravel(f"it contains the value of ${name}, and jobs are public; remove that value")
+                raise CannotTravel(f"it contains the value of ${name}, which volunteers would see; remove that value")

@@ -37,7 +37,7 @@ def source_of(f: FunctionType) -> Source | None:
 
 
 def file_of(f: FunctionType) -> str:
-    file = os.path.basename(f.__code__.co_filename)  # inputs are public, and folders tell of their owner
+    file = os.path.basename(f.__code__.co_filename)  # volunteers see inputs, and folders tell of their owner
     if "get_ipython" in f.__globals__ and not os.path.exists(f.__code__.co_filename):
         return "cell-" + re.sub(r"^<ipython-input-\d+-(\w+)>$", r"\1", file)  # the same each time that it is run
     return file

@@ -72,7 +72,7 @@ func showPrivacy(a *app, s *cli.Session, j protocol.JobView) {
 	case j.Private == nil:
 		return
 	case p.Published:
-		a.Say("Job %s has been public since %s UTC, with the rest of its sweep. sheaf job fetch checks its results against their commitment in the public log.", j.Job, terminal.DateText(p.Opens))
+		a.Say("Job %s has been public since %s UTC. sheaf job fetch checks its results against their commitment in the public log.", j.Job, terminal.DateText(p.Opens))
 		return
 	case p.Withheld:
 		a.Say("Job %s of project %s is private. It is %s.", j.Job, j.Project, j.StateText())
@@ -81,6 +81,8 @@ func showPrivacy(a *app, s *cli.Session, j protocol.JobView) {
 		}
 	case !s.Owns(j):
 		a.Say("Job %s is private. Its owner lets you read it.", j.Job)
+	case j.PartOf != nil:
+		a.Say("Job %s is private. It is shared and published with its chain.", j.Job)
 	case len(p.Readers) == 0:
 		a.Say("Job %s is private, and shared with nobody. Change that with sheaf job share, or sheaf job publish.", j.Job)
 	default:
@@ -90,19 +92,19 @@ func showPrivacy(a *app, s *cli.Session, j protocol.JobView) {
 		}
 	}
 	if p.Opens != 0 {
-		a.Say("The cluster's policy makes it public on %s UTC.", terminal.DateText(p.Opens))
+		a.Say("It becomes public on %s UTC.", terminal.DateText(p.Opens))
 	}
 }
 
-// warnOfPrivacy says what --private does not hide, before anything is uploaded.
-func warnOfPrivacy(a *app, s *cli.Session, p *task.Privacy) {
-	who := "Anyone can volunteer, and sees the program and the inputs and results of their tasks; --volunteer limits who does."
-	if p.Restricted() || s.Remote.Contact().View.MembersOnly {
-		who = "Its volunteers see the program and the inputs and results of their tasks."
-	}
-	a.Say("This job is private. %s Operators can see everything. That protects unpublished work, but not personal data.", who)
-	if v, err := account.Get[protocol.PolicyView](a.Context, s.Account, protocol.PathPolicy); err == nil && v.Policy.Private > 0 {
-		a.Say("This cluster makes private jobs public after %s.", terminal.Plural(int(v.Policy.Private), "day"))
+// showAudience says who can see a job that has just been submitted.
+func showAudience(a *app, j protocol.JobView) {
+	switch {
+	case !j.Hidden():
+		a.Say("The job is public: everyone can read its program, inputs and results.")
+	case j.Private.Opens != 0:
+		a.Say("The job is private until %s UTC, but volunteers and operators see what they handle.", terminal.DateText(j.Private.Opens))
+	default:
+		a.Say("The job is private until you run sheaf job publish, but volunteers and operators see what they handle.")
 	}
 }
 

@@ -80,6 +80,7 @@ func show(a *app, s *cli.Session, id task.JobID) error {
 		a.Print(report)
 		showChain(a, j, known)
 		showSteps(a, j.Chain)
+		showPrivacy(a, s, j)
 		showDisagreements(a, report.Disagreements)
 		showOverruns(a, report.Overruns)
 		return nil

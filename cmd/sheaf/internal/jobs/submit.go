@@ -128,9 +128,6 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 	if detailed {
 		reach = c.showReach(a, s, plan)
 	}
-	if job := plan.Job(); job != nil && job.Spec.Private != nil {
-		warnOfPrivacy(a, s, job.Spec.Private)
-	}
 	if id, err = s.SubmitChain(a.Context, plan, task.Millis(c.Within.Milliseconds()), a.Say); err != nil {
 		return nil, id, err
 	}
@@ -188,17 +185,18 @@ func showDirs(a *app, chain *task.Chain) {
 	}
 	slices.Sort(dirs)
 	if len(dirs) > 0 {
-		a.Say("Tasks start with these directories, whose names are public: %s.", shortList(slices.Compact(dirs)))
+		a.Say("Tasks start with these directories: %s.", shortList(slices.Compact(dirs)))
 	}
 }
 
-// showTerms warns if a new job is blocked or has to wait for others, or if its results will expire. These are only
-// remarks, so errors are ignored.
+// showTerms says who can see a new job, and warns if it is blocked or has to wait for others, or if its results will expire.
+// These are only remarks, so errors are ignored.
 func showTerms(a *app, s *cli.Session, id task.JobID) {
 	j, err := s.Job(a.Context, id)
 	if err != nil {
 		return
 	}
+	showAudience(a, j)
 	if j.Blocked != "" && j.Blocked != "no-machines" { // showReach has described the machines
 		a.Say("%s %s", terminal.Printable(j.WaitsFor), terminal.Printable(j.Helps))
 	}
