@@ -34,6 +34,9 @@ const (
 
 func planWithLargeInput(t *testing.T, use string, private bool) *publisher.Plan {
 	t.Helper()
+	if !private {
+		use += "public: yes\n"
+	}
 	dir := t.TempDir()
 	for name, b := range map[string][]byte{"a.wasm": program(t), "input": largeInput, "job.yaml": []byte("program: a.wasm\n" + use)} {
 		if err := os.WriteFile(filepath.Join(dir, name), b, 0o600); err != nil {
@@ -47,10 +50,6 @@ func planWithLargeInput(t *testing.T, use string, private bool) *publisher.Plan 
 	plan, err := file.Plan(t.Context())
 	if err != nil {
 		t.Fatal(err)
-	}
-	plan.Spec.Private = nil
-	if private {
-		plan.Spec.Private = &task.Privacy{}
 	}
 	return plan
 }

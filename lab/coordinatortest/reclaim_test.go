@@ -285,7 +285,7 @@ func TestAPublisherUploadsReclaimedFilesAgain(t *testing.T) {
 	dir, input := t.TempDir(), []byte("an input")
 	for name, b := range map[string][]byte{
 		"a.wasm": program(t), "input": input,
-		"job.yaml": []byte("program: a.wasm\ninputs: [input]\nsplit: {range: {to: 1, step: 1}}\n"),
+		"job.yaml": []byte("program: a.wasm\ninputs: [input]\npublic: yes\nsplit: {range: {to: 1, step: 1}}\n"),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), b, 0o600); err != nil {
 			t.Fatal(err)
