@@ -300,8 +300,10 @@ func (t *listText) ReadAt(b []byte, at int64) (int, error) {
 
 func (t *listText) Close() error { return t.file.Close() }
 
-// blobs cuts the list by its lines in one pass. Pages of the index are not kept: a job may have gigabytes of them. Each
-// is made anew from its part of the text when it is uploaded.
+const pagesInMemory = 256 // 12 MiB
+
+// blobs cuts the list by its lines in one pass. Only the first pages of the index are kept, since a job may have gigabytes
+// of them. The others are rebuilt from their parts of the text when they are uploaded.
 func (l *list) blobs(ctx context.Context, count counter) (x *LineIndex, all []Blob, notes []string, err error) {
 	var pages []Blob
 	text := l.reader(io.TeeReader(pace.Interruptible(ctx, io.NewSectionReader(l.file, l.begin, l.size())), count), listMark{file: l.begin})
@@ -310,13 +312,16 @@ func (l *list) blobs(ctx context.Context, count counter) (x *LineIndex, all []Bl
 		text.notes.add(l.header)
 	}
 	indexer := indexing.NewIndexer(l.perTask+l.lines, 0, func(page []byte) error {
+		what := fmt.Sprintf("page %d of the index of %s", len(pages), l.name)
+		if len(pages) < pagesInMemory {
+			pages = append(pages, memoryBlob(what, "", bytes.Clone(page)))
+			return nil
+		}
 		first, last := page[:16], page[len(page)-indexing.EntrySize:]
 		from := int64(binary.BigEndian.Uint64(first))
 		to := int64(binary.BigEndian.Uint64(last) + binary.BigEndian.Uint64(last[8:]))
 		p := linePage{list: l, from: from, to: to, digest: task.Sum(page)}
-		pages = append(pages, Blob{
-			Digest: p.digest, Size: int64(len(page)), What: fmt.Sprintf("page %d of the index of %s", len(pages), l.name), open: p.open,
-		})
+		pages = append(pages, Blob{Digest: p.digest, Size: int64(len(page)), What: what, open: p.open})
 		return nil
 	})
 	indexer.Header, indexer.Expect = l.lines, l.size()

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -311,7 +312,7 @@ func TestChangedFilesAreNotUploaded(t *testing.T) {
 	for i := range p.Blobs {
 		b := &p.Blobs[i]
 		_, err := b.Open(t.Context())
-		ofFile := !strings.HasPrefix(b.What, "program") && !strings.HasPrefix(b.What, "index page list")
+		ofFile := !strings.HasPrefix(b.What, "program") && !strings.Contains(b.What, "index")
 		if errors.Is(err, publisher.ErrFileChanged) != ofFile {
 			t.Errorf("%s: got %v, want ErrFileChanged: %t", b.What, err, ofFile)
 		}
@@ -321,8 +322,9 @@ func TestChangedFilesAreNotUploaded(t *testing.T) {
 // TestPagesNoticeAChangeThatTimesHide changes lines behind the back of the
 // file's time and size.
 func TestPagesNoticeAChangeThatTimesHide(t *testing.T) {
+	inMemory := strings.Repeat("x\n", 256*task.LinesPerPage)
 	dir := jobFolder(t, map[string]string{
-		"job.yaml": "project: p\nprogram: a.wasm\nsplit: {lines: {file: l.txt, per_task: 1}}\n", "a.wasm": string(program), "l.txt": "a\nb\nc\n",
+		"job.yaml": "project: p\nprogram: a.wasm\nsplit: {lines: {file: l.txt, per_task: 1}}\n", "a.wasm": string(program), "l.txt": inMemory + "a\nb\nc\n",
 	})
 	path := filepath.Join(dir, "l.txt")
 	when := time.Unix(1e9, 0)
@@ -330,18 +332,15 @@ func TestPagesNoticeAChangeThatTimesHide(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := mustPlan(t, dir)
-	if err := os.WriteFile(path, []byte("a\nb\nd\n"), 0o644); err != nil {
+	if err := os.WriteFile(path, []byte(inMemory+"a\nb\nd\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Chtimes(path, when, when); err != nil {
 		t.Fatal(err)
 	}
-	for i := range p.Blobs {
-		if b := &p.Blobs[i]; strings.HasPrefix(b.What, "page") {
-			if _, err := b.Open(t.Context()); !errors.Is(err, publisher.ErrFileChanged) {
-				t.Errorf("%s: got %v, want ErrFileChanged", b.What, err)
-			}
-		}
+	last := p.Blobs[slices.IndexFunc(p.Blobs, func(b publisher.Blob) bool { return strings.HasPrefix(b.What, "page 256") })]
+	if _, err := last.Open(t.Context()); !errors.Is(err, publisher.ErrFileChanged) {
+		t.Errorf("%s: got %v, want ErrFileChanged", last.What, err)
 	}
 }
 
