@@ -11,7 +11,7 @@
 
 #define WEAK __attribute__((weak))
 
-enum { exit_longjmp = 61, nobody = 65534 };
+enum { exit_subprocess = 60, exit_longjmp = 61, nobody = 65534 };
 
 /* clang replaces the calls that it compiles: see jump.c. These symbols remain for configure scripts, and for object files
  * from older releases. */
@@ -30,7 +30,6 @@ WEAK void longjmp(void *place, int value) __attribute__((alias("refuse_longjmp")
 WEAK void _longjmp(void *place, int value) __attribute__((alias("refuse_longjmp")));
 WEAK void siglongjmp(void *place, int value) __attribute__((alias("refuse_longjmp")));
 
-/* refuse also tells the publisher, since many programs never look at the result. */
 static void refuse(const char *command)
 {
 	fprintf(stderr, "Sheaf's sandbox cannot start other programs, so this did not run: %s\n", command);
@@ -42,7 +41,7 @@ WEAK int system(const char *command)
 	if (command == NULL)
 		return 0; /* there is no shell */
 	refuse(command);
-	return -1;
+	exit(exit_subprocess); /* many programs would ignore an error */
 }
 
 WEAK FILE *popen(const char *command, const char *mode)
