@@ -49,7 +49,7 @@ check short compiled '*.c' '*.cc' '*.h' '*.f90' '*.R' '*.clang-tidy' examples/en
 compiled() {
   step "C, C++, Fortran and R"
   need g++ clang-tidy-14 clang-14 lld-14 wasi-libc libclang-rt-14-dev-wasm32 gfortran r-cran-lintr
-  mapfile -t c < <(files '*.c' ':!deploy/python/src/'{main,rewind,unfreeze}.c ':!deploy/python/science/src' ':!addons/environments/pins' ':!addons/boinc')
+  mapfile -t c < <(files '*.c' ':!deploy/python/src/'{main,numba,rewind}.c ':!deploy/python/science/src' ':!addons/environments/pins' ':!addons/boinc')
   clang-tidy-14 --quiet "${c[@]}" -- --target=wasm32-wasi -mexception-handling -std=gnu11 -Iexamples/guest -Ilab/kernels/src 2>"$OUTPUT/clang-tidy.log" || {
     cat "$OUTPUT/clang-tidy.log"
     exit 1

@@ -6,7 +6,7 @@ runtime() {
   need_runtime
   step "the runtime"
   need clang-tidy-14
-  clang-tidy-14 --quiet deploy/python/src/{main,rewind,unfreeze}.c deploy/python/science/src/snapshot.c -- -std=gnu11 -isystem /usr/include/python3.11 -Wno-unknown-attributes \
+  clang-tidy-14 --quiet deploy/python/src/{main,numba,rewind}.c deploy/python/science/src/snapshot.c -- -std=gnu11 -isystem /usr/include/python3.11 -Wno-unknown-attributes \
     "-D__builtin_wasm_memory_size(i)=1U" "-D__builtin_wasm_memory_grow(i,n)=(n)"
   clang-tidy-14 --quiet deploy/python/science/src/{null,site}.c -- --target=wasm32-wasi -std=gnu11 -idirafter /usr/include # for zlib.h
   tests ./deploy/python -run .

@@ -70,7 +70,11 @@ func TestPoolsReportWhatALoopCannotDo(t *testing.T) {
 		{"barrier", "Barrier(2)", 1, "not available"},
 		{"exit in a worker", "Pool().map(exit, [0])", 1, "sys.exit"},
 		{"unread import error", "Pool().apply_async(__import__, ('scipy',))", 1, "No module named 'scipy'"},
-		{"large global", "big = [0] * 99999\nPool().map(lambda n: big.append(n), [1])", 0, "a worker changed big"},
+		{"large global", "big = [0] * 99999\nPool().map(lambda n: big.append(n), [1])", 1, "big changed while a worker had it"},
+		{"large global in a late call", "big = [0] * 99999\nPool().map(lambda n: n == 2 and big.append(n), range(3))", 1, "big changed"},
+		{"large global of the parent", "big = [0] * 99999\nwith Pool() as p: big[:] = p.map(lambda n: big[n], range(3))", 0, ""},
+		{"file lock", "import fcntl", 1, "No module named 'fcntl'"},
+		{"lock of a range", "import os\nos.lockf(1, 1, 0)", 1, "no attribute 'lockf'"},
 		{"rest of joblib", "from joblib import dump", 1, "--package joblib"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

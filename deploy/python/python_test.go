@@ -197,6 +197,10 @@ func TestAFullHeapLeavesRoomForTheTraceback(t *testing.T) {
 
 func TestMatrixProductsAgreeWithPlainLoops(t *testing.T) { check(t, "products.py", nil) }
 
+func TestFloatingPointErrorsAreReported(t *testing.T) { check(t, "errors.py", nil) }
+
+func TestLongSumsDoNotDrift(t *testing.T) { check(t, "sums.py", nil) }
+
 func TestNumbaRunsAsPlainPython(t *testing.T) { check(t, "jit.py", nil) }
 
 func TestProfileFitsTheRuntime(t *testing.T) {

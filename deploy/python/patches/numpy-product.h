@@ -1,6 +1,8 @@
 /* How numpy reaches Sheaf's matrix products. */
 #include <stddef.h>
 
+enum { PLAIN_TERMS = 4096 }; /* of float32 are summed in float32; a million would be off by a percent */
+
 /* A matrix as numpy holds it: the bytes from row to row and from column to column may be anything, also negative. */
 typedef struct {
 	char *first;

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from _loop_pool import Function, Worker, call_each, chunks
-from _loop_process import SANDBOX_ERRORS
+from _loop_process import SANDBOX_ERRORS, check_shared
 
 
 class BrokenProcessPool(BrokenExecutor):
@@ -41,7 +41,12 @@ class _Executor(Executor):
         return future
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
+        self._check_shared()
         self._shutdown, self._worker = True, None
+
+    def _check_shared(self) -> None:
+        if self._worker:
+            check_shared(self._worker.memory)
 
 
 class ThreadPoolExecutor(_Executor):
@@ -74,4 +79,5 @@ class ProcessPoolExecutor(_Executor):
         self, fn: Function, *iterables: Iterable[Any], timeout: float | None = None, chunksize: int = 1
     ) -> Iterator[Any]:
         results = super().map(partial(call_each, fn), chunks(zip(*iterables), chunksize))
+        self._check_shared()
         return (value for chunk in results for value in chunk)

@@ -1,13 +1,13 @@
 """joblib's Parallel for one core."""
 
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from importlib.machinery import PathFinder
 from importlib.util import module_from_spec
 from typing import Any, NoReturn, Self
 
 from _loop_pool import Function, Worker
-from _loop_process import scheduler
+from _loop_process import check_shared, scheduler
 
 _settings: list[dict[str, Any]] = [{}]
 
@@ -62,8 +62,13 @@ class Parallel:
 
     def __call__(self, iterable: Iterable[Any]) -> Any:
         worker = Worker(self._method(), self._settings.get("initializer"), self._settings.get("initargs", ()))
-        results = (worker.call(function, *args, **kwargs) for function, args, kwargs in iterable)
-        return list(results) if self.return_as == "list" else results
+
+        def results() -> Iterator[Any]:
+            for function, args, kwargs in iterable:
+                yield worker.call(function, *args, **kwargs)
+            check_shared(worker.memory)
+
+        return list(results()) if self.return_as == "list" else results()
 
     def __enter__(self) -> Self:
         return self

@@ -4,14 +4,13 @@ The contents of objects are exchanged in place whenever the worker starts or sto
 this preserves their identity and all references between them.
 """
 
-import operator
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
 from _loop_copy import checksum
-from _loop_places import MAX_WEIGHT, Place, of_code, of_data
+from _loop_places import Place, of_code, of_data
 from _loop_random import exchange_states, worker_states
 
 
@@ -27,21 +26,18 @@ class Memory:
         self.saved: dict[tuple[int, str], Any] = {}
         self.sent_again: set[tuple[int, str]] = set()  # loky sends the script's variables again with each call
         self.code: dict[int, Any] = {}
-        self.large: dict[tuple[int, str], Any] = {}  # by ID and name
-        self.containers: dict[tuple[int, str], tuple[str, list[Any]]] = {}  # their names and original items
-        self.runs = 0
+        self.large: dict[tuple[int, str], tuple[Any, int | None]] = {}  # shared values and their checksums, by ID and name
+        self.runs = self.checked_runs = 0
 
     def include(self, values: Iterable[Any]) -> None:
         """Takes a snapshot of everything that the values can reach and that the worker does not have yet."""
         pending = [("", "an argument", value) for value in values if id(value) not in self.code]
         for module, name, value in pending:
             places, found = of_data(value)
-            if places is None:
-                self.large[id(value), name] = value
+            if places is None and (id(value), name) not in self.large:
+                self.large[id(value), name] = value, checksum(value)
             for place in places or ():
-                added = self._add(module, place) and place.key not in self.sent_again
-                if added and not place.key[1] and type(self.saved[place.key]) is list:
-                    self.containers[place.key] = name, self.saved[place.key]
+                self._add(module, place)
             for code in found:
                 if id(code) not in self.code:
                     self.code[id(code)] = code
@@ -66,37 +62,17 @@ class Memory:
             self.places[key].write(value)
         self.random = exchange_states(*self.random)
 
-    def _share_grown(self) -> None:
-        """Stops exchanging the containers that the worker has made large, unless the parent has changed them too."""
-        for key, (name, original) in list(self.containers.items()):
-            if len(self.saved[key]) > len(original) + MAX_WEIGHT:
-                del self.containers[key]
-                present = self.places[key].read()
-                if len(present) == len(original) and all(map(operator.is_, present, original)):
-                    self.places.pop(key).write(self.saved.pop(key))
-                    _warn_of_sharing(name)
-
     @contextmanager
     def entered(self) -> Iterator[None]:
         self.runs += 1
-        if self.runs.bit_count() == 1:
-            self._share_grown()
         self._exchange(self.sent_again)
-        # Checksums are slow, so large values are checked only in runs 1, 2, 4, 8 and so on.
-        before = {key: checksum(value) for key, value in self.large.items() if self.runs.bit_count() == 1}
         try:
             yield
         finally:
-            changed = [key for key in before if checksum(self.large[key]) != before[key]]
             self._exchange(())
-            for number, name in changed:
-                del self.large[number, name]
-                _warn_of_sharing(name)
 
-
-def _warn_of_sharing(name: str) -> None:
-    print(
-        f"Warning: a worker changed {name}, which is too large to keep separate, so the rest of the task "
-        "sees the change. If that matters, have the worker change a copy.",
-        file=sys.stderr,
-    )
+    def changed(self) -> str:
+        """Returns the name of a large value that has changed since the worker got it, if there is one."""
+        unchecked, self.checked_runs = self.runs > self.checked_runs, self.runs
+        changed = (name for (_, name), (value, before) in self.large.items() if checksum(value) != before)
+        return next(changed, "") if unchecked else ""

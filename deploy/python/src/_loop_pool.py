@@ -8,7 +8,7 @@ from typing import Any, Self
 
 from _loop_copy import copy, copy_with_code
 from _loop_memory import Memory
-from _loop_process import SANDBOX_ERRORS, Process, scheduler
+from _loop_process import SANDBOX_ERRORS, Process, check_shared, scheduler
 
 Function = Callable[..., Any]
 
@@ -37,6 +37,7 @@ class Worker:
 
     def call(self, function: Function, /, *args: Any, **kwargs: Any) -> Any:
         if self.calls == self.lifetime:
+            check_shared(self.memory)
             self._start()
         self.calls += 1
         if self.memory and not self.initializer:
@@ -174,6 +175,7 @@ class Pool:
         calls = list(iterable)
         # The calls of a chunk share one copy of their arguments, so chunks must have the same size as in CPython.
         results = list(self._run(func, calls, chunksize or -(-len(calls) // (4 * self._processes)) or 1))
+        check_shared(self._worker.memory)
         return AsyncResult(lambda: [value for result in results for value in result.get()], callback, error_callback)
 
     def imap(self, func: Function, iterable: Iterable[Any], chunksize: int = 1) -> IMapIterator:
@@ -186,6 +188,7 @@ class Pool:
         self._closed = True
 
     def terminate(self) -> None:
+        check_shared(self._worker.memory)
         self._closed = True
         self._iterators.clear()
 
@@ -194,6 +197,7 @@ class Pool:
             raise ValueError("Pool is still running")
         for iterator in self._iterators:
             iterator._pending = iter(list(iterator._pending))
+        check_shared(self._worker.memory)
 
     def __enter__(self) -> Self:
         self._check_running()

@@ -33,6 +33,12 @@ def fail(fact: str) -> NoReturn:
     os._exit(1)
 
 
+def check_shared(memory: Memory | None) -> None:
+    """Ends the task if a worker and its parent may have seen each other's changes."""
+    if memory and (name := memory.changed()):
+        fail(f"{name} changed while a worker had it, and is too large to keep separate")
+
+
 class Scheduler:
     def __init__(self) -> None:
         self.started: dict[Process, Memory] = {}  # these have not run yet
@@ -52,6 +58,8 @@ class Scheduler:
                 yield
         finally:
             self.running.pop()
+            if memory and memory.runs.bit_count() == 1:  # checksums are too slow for every run
+                check_shared(memory)
 
     def run(self, process: "Process") -> None:
         if process not in self.started:

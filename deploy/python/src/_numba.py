@@ -1,13 +1,14 @@
-"""Stands in for numba. Decorated functions run as plain Python, but widen small numbers as numba does."""
+"""Stands in for numba. Decorated functions run as plain Python, but with numba's arithmetic and random numbers."""
 
-import operator
+import dis
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial, wraps
-from types import FunctionType, ModuleType, SimpleNamespace
+from types import CodeType, FunctionType, ModuleType, SimpleNamespace
 from typing import Any, NoReturn, Self
 
 import numpy as np
+from _numba_arithmetic import marked
 from _numba_random import enter, entered, leave, suspended
 
 Function = Callable[..., Any]
@@ -16,10 +17,10 @@ REMEDY = "numba does not compile in WebAssembly. Run the job with --requirements
 NUMBERS = """int8 int16 int32 int64 uint8 uint16 uint32 uint64 intc intp uintp int_ uint float32 float64 double complex64
     complex128 bool_ b1 i1 i2 i4 i8 u1 u2 u4 u8 f4 f8 c8 c16"""
 OTHER_TYPES = "void none optional unicode_type string Array Tuple UniTuple ListType DictType"
-OPERATORS = "add sub mul truediv floordiv mod pow lshift rshift"
 CO_GENERATOR = 0x20  # inspect is slow to import
 
 _state = SimpleNamespace(inside=False)  # a decorated function is running
+_constants: dict[Function, dict[str, Any]] = {}  # the stamps of global variables at each function's first call
 
 
 class Type:
@@ -38,6 +39,10 @@ class Type:
 
     def cast(self, value: Any) -> Any:
         return value if self.dtype is None else self(value)
+
+    def convert(self, value: Any) -> Any:
+        """Casts an item of a typed container, which Python's code sees as a Python number."""
+        return value if self.dtype is None else self(value).item()
 
 
 class Signature(Type):
@@ -63,34 +68,49 @@ def _signatures(given: Any) -> list[Signature]:
     return [given] if isinstance(given, Signature) else []
 
 
-def _widen(kind: type, name: str, reflected: bool) -> None:
-    """Makes an operator of a narrow scalar type compute with 64 bits while a decorated function runs."""
-    method = f"__r{name}__" if reflected else f"__{name}__"
-    original, apply = getattr(kind, method), getattr(operator, name)
-    single = kind is np.float32
-
-    def widened(self: Any, other: Any) -> Any:
-        if not _state.inside or not isinstance(other, (int, float) if single else (int, np.integer, np.bool_)):
-            return original(self, other)
-        unsigned = isinstance(self, np.unsignedinteger) and isinstance(other, np.unsignedinteger)
-        wide = (np.float64 if single else np.uint64 if unsigned else np.int64)(self)
-        return apply(other, wide) if reflected else apply(wide, other)
-
-    setattr(kind, method, widened)
-
-
-def _failed(error: str, flags: int = 0) -> NoReturn:
-    if error != "overflow":
-        raise ZeroDivisionError("integer division by zero")
-    raise OverflowError(f"An integer overflowed, so the result might differ from numba's. {REMEDY}")
+def _compiled(function: Function, checks_division: bool) -> Function:
+    """Returns a copy of a function that computes as numba does."""
+    code = marked(function.__code__, checks_division)
+    copy = FunctionType(code, function.__globals__, None, function.__defaults__, function.__closure__)
+    copy.__kwdefaults__ = function.__kwdefaults__
+    return copy
 
 
 def _returned(value: Any) -> Any:
     if type(value) is tuple:
         return tuple(map(_returned, value))
-    if isinstance(value, int) and not -(2**63) <= value < 2**63:
-        _failed("overflow")
+    if isinstance(value, int) and not -(2**63) <= value < 2**64:  # only a built-in function can have computed it
+        raise OverflowError(f"An integer overflowed, so the result might differ from numba's. {REMEDY}")
     return value.item() if isinstance(value, (np.number, np.bool_)) else value
+
+
+def _stamp(value: Any) -> Any:
+    """Describes a value that numba compiles into the code. It refers to large arrays instead."""
+    if isinstance(value, np.ndarray):
+        return (value.shape, value.tobytes()) if value.nbytes <= 10**6 else id(value)
+    if isinstance(value, tuple):
+        return tuple(map(_stamp, value))
+    return repr(value) if isinstance(value, (int, float, complex, str, np.generic)) else None
+
+
+def _check_constants(function: Function) -> None:
+    """Refuses to run a function if a global variable has changed since its first call."""
+    if function not in _constants:
+        names = {i.argval for i in _instructions(function.__code__) if i.opname == "LOAD_GLOBAL"}
+        _constants[function] = {name: _stamp(function.__globals__.get(name)) for name in sorted(names)}
+    for name, stamp in _constants[function].items():
+        if stamp is not None and stamp != _stamp(function.__globals__.get(name)):
+            raise RuntimeError(
+                f"{name} has changed since {function.__name__} was first called, and numba would still use the old value. "
+                "Pass it as an argument."
+            )
+
+
+def _instructions(code: CodeType) -> Iterator[dis.Instruction]:
+    yield from dis.get_instructions(code)
+    for inner in code.co_consts:
+        if isinstance(inner, CodeType):
+            yield from _instructions(inner)
 
 
 def _typed(function: Function, signature: Signature | None) -> Function:
@@ -106,16 +126,17 @@ def _typed(function: Function, signature: Signature | None) -> Function:
 
 
 def _inside(body: Function, function: Function) -> Function:
-    """Returns a wrapper that runs the body with numba's arithmetic, and the function with numba's random numbers."""
+    """Returns a wrapper that runs the body without warnings, and the function with numba's random numbers."""
 
     def call(*args: Any, **kwargs: Any) -> Any:
         if function not in entered:
+            _check_constants(function)
             enter(function)
         if _state.inside:
             return body(*args, **kwargs)
         _state.inside = True
         try:
-            with np.errstate(all="ignore", over="call", divide="call", call=_failed):  # only integers report these here
+            with np.errstate(all="ignore"):
                 return _returned(body(*args, **kwargs))
         finally:
             _state.inside = False
@@ -136,10 +157,12 @@ def _stepwise(body: Function, function: Function) -> Function:
     return call
 
 
-def _plain(function: Function, signature: Signature | None, interpreted: object = False) -> Function:
-    """In numba's object mode, a function is `interpreted`, and so draws from the script's generators."""
+def _plain(function: Function, signature: Signature | None, options: dict[str, object]) -> Function:
+    """In numba's object mode, a function is interpreted, and so draws from the script's generators."""
+    interpreted = options.get("forceobj")
+    body = function if interpreted else _compiled(function, options.get("error_model") != "numpy")
     wrap = _stepwise if function.__code__.co_flags & CO_GENERATOR else _inside
-    call = wraps(function)(wrap(_typed(function, signature), (lambda: None) if interpreted else function))
+    call = wraps(function)(wrap(_typed(body, signature), (lambda: None) if interpreted else function))
     vars(call)["py_func"] = function
     return call
 
@@ -148,7 +171,7 @@ def jit(given: Any = None, **options: object) -> Function:
     if options.get("locals"):
         raise NotImplementedError(f"The types of local variables cannot be set: {REMEDY}")
     signatures = _signatures(given)
-    decorate = partial(_plain, signature=signatures[0] if len(signatures) == 1 else None, interpreted=options.get("forceobj"))
+    decorate = partial(_plain, signature=signatures[0] if len(signatures) == 1 else None, options=options)
     return decorate(given) if isinstance(given, FunctionType) else decorate
 
 
@@ -156,10 +179,12 @@ def vectorize(given: Any = None, **_: object) -> Function:
     signatures = _signatures(given)
 
     def decorate(function: Function) -> Function:
+        compiled = _compiled(function, checks_division=False)
+
         @wraps(function)
         def call(*args: Any) -> Any:
             signature = next((each for each in signatures if each.accepts(args)), signatures[-1] if signatures else None)
-            spread, body = np.broadcast(*args), _typed(function, signature)
+            spread, body = np.broadcast(*args), _typed(compiled, signature)
             results = _inside(lambda: [body(*numbers) for numbers in spread], function)()
             _returned(tuple(results))  # only to check for overflows
             return np.array(results, signature.result.dtype if signature else None).reshape(spread.shape)[()]
@@ -186,15 +211,38 @@ def jitclass(given: Any = None, spec: Any = None) -> Any:
 
 
 class List(list[Any]):
+    _items = Type()
+
     @classmethod
-    def empty_list(cls, *_: object, **__: object) -> Self:
-        return cls()
+    def empty_list(cls, item_type: Type, allocated: int = 0) -> Self:
+        made = cls()
+        made._items = item_type
+        return made
+
+    def append(self, item: Any) -> None:
+        super().append(self._items.convert(item))
+
+    def insert(self, index: Any, item: Any) -> None:
+        super().insert(index, self._items.convert(item))
+
+    def extend(self, items: Any) -> None:
+        super().extend(map(self._items.convert, items))
+
+    def __setitem__(self, index: Any, item: Any) -> None:
+        super().__setitem__(index, map(self._items.convert, item) if isinstance(index, slice) else self._items.convert(item))
 
 
 class Dict(dict[Any, Any]):
+    _keys = _values = Type()
+
     @classmethod
-    def empty(cls, *_: object, **__: object) -> Self:
-        return cls()
+    def empty(cls, key_type: Type, value_type: Type, n_keys: int = 0) -> Self:
+        made = cls()
+        made._keys, made._values = key_type, value_type
+        return made
+
+    def __setitem__(self, key: Any, value: Any) -> None:
+        super().__setitem__(self._keys.convert(key), self._values.convert(value))
 
 
 def _missing(module: str, name: str) -> NoReturn:
@@ -228,9 +276,4 @@ def create_module(spec: object) -> ModuleType:
 
 
 def exec_module(module: ModuleType) -> None:
-    narrow = np.bool_, np.int8, np.uint8, np.int16, np.uint16, np.int32, np.uint32, np.intc, np.uintc, np.float32
-    for kind in dict.fromkeys(narrow):
-        __import__("_unfreeze").unfreeze(kind)
-        for name in OPERATORS.split():
-            _widen(kind, name, reflected=False)
-            _widen(kind, name, reflected=True)
+    pass

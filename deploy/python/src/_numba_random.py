@@ -4,6 +4,7 @@ While such a function runs, the variables through which it reaches the global ge
 numba's generators. Exchanging the generators' states instead would cost far more than most calls do.
 """
 
+import math
 import random
 import sys
 from collections.abc import Callable, Iterator
@@ -23,6 +24,24 @@ UNBOUND = {"seed": "seed", "ranf": "random_sample", "sample": "random_sample"}  
 
 entered: set[Function] = set()
 _originals: list[tuple[Callable[[Any], object], Any]] = []
+
+
+class _Random(random.Random):
+    """numba draws normal variates by the polar method, as numpy does."""
+
+    gauss_next: float | None
+
+    def gauss(self, mu: float = 0.0, sigma: float = 1.0) -> float:
+        z, self.gauss_next = self.gauss_next, None
+        while z is None:
+            x, y = 2 * self.random() - 1, 2 * self.random() - 1
+            square = x * x + y * y
+            if 0 < square < 1:
+                factor = math.sqrt(-2 * math.log(square) / square)
+                z, self.gauss_next = factor * y, factor * x
+        return mu + sigma * z
+
+    normalvariate = gauss
 
 
 def enter(function: Function) -> None:
@@ -71,7 +90,7 @@ def _kind(value: Any) -> type | None:
     """Returns the class of the global generator that a function draws from, if there is one."""
     owner, numpy = getattr(value, "__self__", None), sys.modules.get("numpy.random.mtrand")
     if owner is vars(random)["_inst"]:
-        return random.Random
+        return _Random
     if numpy and (owner is numpy._rand or any(value is getattr(numpy, name) for name in UNBOUND)):
         return type(numpy._rand)
     return None

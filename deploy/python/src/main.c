@@ -71,7 +71,7 @@ static void start_interpreter(int argc, char **argv)
 	must(Py_PreInitialize(&pre));
 	add_modules();
 	add_rewind();
-	add_unfreeze();
+	add_numba();
 
 	PyConfig c;
 	PyConfig_InitIsolatedConfig(&c);

@@ -10,7 +10,6 @@ enum {
 	WHOLE_BLOCK = 4096, /* rows, columns and terms of one call */
 	COPIED_BLOCK = 512, /* the same where a matrix has to be copied: the copies count against the task's memory */
 	EXACT_TERMS = 1 << 16, /* of int8 never wrap in 32 bits */
-	PLAIN_TERMS = 1 << 14, /* of float32 are summed in float32; a million would be off by a percent */
 };
 
 static size_t least(size_t x, size_t y) { return x < y ? x : y; }

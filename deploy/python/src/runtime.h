@@ -22,8 +22,8 @@ extern volatile bool marked;
 void add_rewind(void);
 void between_steps(void);
 
-/* unfreeze.c */
-void add_unfreeze(void);
+/* numba.c */
+void add_numba(void);
 
 /* main.c */
 enum { RESERVE = 512 << 10 };

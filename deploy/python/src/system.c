@@ -1,4 +1,5 @@
 /* What Python and numpy need of a C library, and wasi-libc lacks or does otherwise. */
+#include <math.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +17,7 @@ _Noreturn void __wrap___wasi_proc_exit(int code)
 	__real___wasi_proc_exit(marked && code == 0 ? 1 : code); /* with a mark, calls remain to be made */
 }
 
-/* WebAssembly has no floating-point flags. These hold what numpy raises itself, such as for a singular matrix. */
+/* WebAssembly has no floating-point flags. These hold what errors.c infers, and what numpy raises itself. */
 static int flags;
 
 int feraiseexcept(int which)
@@ -36,6 +37,10 @@ int fetestexcept(int which) { return flags & which; }
 int fegetround(void) { return 0; /* to nearest, the only way */ }
 
 int fesetround(int mode) { return mode != 0; }
+
+/* wasi-libc returns a number for some negative arguments. */
+float __real_acoshf(float x);
+float __wrap_acoshf(float x) { return x < 1 ? NAN : __real_acoshf(x); }
 
 /* Only the large runtimes have exceptions. Those of numpy's FFT say that memory is lacking. */
 #ifndef SNAPSHOT

@@ -16,9 +16,9 @@ if sys.platform == "wasi":
         numba = None
     assert not numba, "code that can do without numba must take its own fallback"
 
-from numba import float64, int8, jit, njit, objmode, prange, uint64, vectorize
+from numba import float64, int8, int64, jit, njit, objmode, prange, uint64, vectorize
 from numba.experimental import jitclass
-from numba.typed import List
+from numba.typed import Dict, List
 
 
 @njit(parallel=False, fastmath=True)
@@ -113,10 +113,55 @@ for _ in range(2):
 numbers = [*drawn.get(), *drawn.get(), *Pool(1).apply(draw), *Pool(1).apply(draw)]
 assert len({FIRST, *numbers}) == 9
 assert draw() == (FIRST, FIRST)
+seed(1)
+normal = njit(lambda: [random.gauss(0.0, 1.0), random.normalvariate(0.0, 1.0), random.gauss(0.0, 1.0)])
+assert np.allclose(normal(), np.random.RandomState(1).normal(size=3))
+
+
+@njit
+def congruential(state, n):
+    for _ in range(n):
+        state = state * 6364136223846793005 + 1442695040888963407
+        state ^= state >> 29
+    return state % 1000003, state / 2**63
+
+
+@njit
+def splitmix(state):
+    state += np.uint64(0x9E3779B97F4A7C15)
+    z = (state ^ (state >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)
+    return (z ^ (z >> 27)) * 0x94D049BB133111EB
+
+
+@njit
+def advance(state):
+    for _ in range(20):
+        state[0] = state[0] * 1664525 + 1013904223
+    return state[0]
+
+
+assert congruential(1, 100) == (602413, 0.6047330340715273)
+assert splitmix(np.uint64(2**63)) == 5196802824240132766
+assert [advance(np.ones(1, kind)) for kind in ("i4", "u4", "i8", "u1")] == [-2012367787, 2282599509, 3940846845295440981, 85]
+assert total(np.full(2, 2**62)) == -(2**63)
+assert njit(lambda n: (n**40, n << 63, (n - 1) ** -1, ~(n > 0)))(3) == (3**40 - 2**64, -(2**63), 0, False)
+assert vectorize(lambda n: 3 ** int(n))(np.array([1, 40])).tolist() == [3, 3**40 - 2**64]
+assert njit(lambda x: x * 2)(np.int8([100])).tolist() == [200]
+assert np.isnan(njit(lambda x: x**0.5)(-1.0))
+np.testing.assert_raises(ZeroDivisionError, njit(lambda x: x[0] / x[0]), np.zeros(1))
+assert njit(error_model="numpy")(lambda x: (1 / x, 1 // x))(0) == (np.inf, 0)
+
+counts = Dict.empty(int64, int8)
+counts[1] = 300
+assert counts[1] == 44
+
+scale = 2
+scaled = njit(lambda x: x * scale)
 
 if sys.platform == "wasi":
-    np.testing.assert_raises_regex(OverflowError, "--requirements", total, np.full(2, 2**62))
-    np.testing.assert_raises_regex(OverflowError, "--requirements", njit(lambda n: n**40), 3)
+    np.testing.assert_raises_regex(OverflowError, "--requirements", njit(lambda n: pow(n, 50)), 3)
+    assert scaled(1) == 2
+    scale = 3
+    np.testing.assert_raises_regex(RuntimeError, "scale has changed", scaled, 1)
     np.testing.assert_raises_regex(ImportError, "--requirements", exec, "from numba import cuda")
     np.testing.assert_raises_regex(NotImplementedError, "--requirements", njit, locals={"x": int8})
-    np.testing.assert_raises_regex(OverflowError, "--requirements", vectorize(lambda n: 3 ** int(n)), [1, 40])

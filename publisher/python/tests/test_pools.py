@@ -1,7 +1,5 @@
 """Functions that use pools run in the sandbox."""
 
-import contextlib
-import io
 import multiprocessing
 import os
 from concurrent.futures import ProcessPoolExecutor
@@ -63,7 +61,7 @@ def test_numbers_do_not_depend_on_who_imports_numpy():
     assert alone.results() == packed.results()
 
 
-def test_a_growing_cache_is_shared_unless_the_parent_changed_it():
+def test_a_growing_cache_stays_with_its_worker():
     memo, own = {}, []
 
     def fill(n):
@@ -71,10 +69,10 @@ def test_a_growing_cache_is_shared_unless_the_parent_changed_it():
         own.extend(range(4000))
 
     def f():
-        with Pool() as pool, contextlib.redirect_stderr(io.StringIO()) as told:
+        with Pool() as pool:
             for n in range(5):
                 pool.apply(fill, [n])
                 own.append(n)
-        return len(memo), own, "a worker changed memo" in told.getvalue()
+        return len(memo), own
 
-    assert sheaf.local().submit(f).result() == (16_000, [0, 1, 2, 3, 4], True)
+    assert sheaf.local().submit(f).result() == (0, [0, 1, 2, 3, 4])
