@@ -46,7 +46,7 @@ type Facts struct {
 	ReliesOnSteps bool // it defines a steps() generator, and leaves calling it to the runtime
 
 	Warnings struct{ Native, WebAssembly []string }
-	Hazards  map[string]Place // the first place for each of the kinds in package pins
+	Hazards  map[string]Place // the first place for each of the kinds in package pins, and for "budget", a loop that runs for a given time
 }
 
 // Import is a script's use of a top-level module that is not among its own files.

@@ -6,7 +6,7 @@ import ast
 import re
 from collections.abc import Iterator
 
-from .source import Source, keywords, last_name, text
+from .source import FUNCTIONS, Source, keywords, last_name, text
 
 # Code that uses one of these runs other programs or machine code, which is impossible in WebAssembly.
 FOREIGN = re.compile(
@@ -24,9 +24,16 @@ LONG_DOUBLES = ("longdouble", "clongdouble", "float128", "complex256")
 CLOCK = re.compile(r"(time|perf_counter|monotonic|process_time)(_ns)?|(default_)?timer|(utc)?now")
 TIME_LIMIT = re.compile(r"(?i)time_?(limit|budget)|max_?time_in_seconds|maxtime")
 POOL = re.compile(r"(Thread|Process|Processing)?Pool(Executor)?|Parallel")
+GLOBAL_DRAW = re.compile(r"(numpy\.)?random\.(?!seed$|[gs]et_?state$|default_rng$)[a-z_]+")
+GENERATOR = re.compile(r"random\.(System)?Random|numpy\.random\.(default_rng|RandomState|SeedSequence|PCG64|MT19937)")
 PARENT = re.compile(r"(^|[/=\s])\.\.(/|$)")
 FILE_TIMES = ("getmtime", "getctime", "st_mtime", "st_ctime", "st_mtime_ns", "st_ctime_ns")
 ORDERINGS = (ast.Lt, ast.LtE, ast.Gt, ast.GtE)
+
+REPEATS = (
+    "its unseeded random numbers differ between tasks, but are the same each time you run this job. "
+    "For a new sample, use other parameter values, or add a variable such as --env BATCH=2."
+)
 
 
 def raises_float_errors(source: Source) -> bool:
@@ -112,9 +119,33 @@ def timed(source: Source) -> Iterator[tuple[str, ast.AST]]:
     yield from (("elapsed", test) for test in loops if is_timed(test))
 
 
+def is_budget(source: Source, comparison: ast.AST) -> bool:
+    """Reports whether a comparison of times ends a loop. A loop that sleeps works as it does natively."""
+    *_, loop = source.around(comparison)
+    if isinstance(loop, ast.If) and isinstance(loop.body[-1], (ast.Break, ast.Return)):
+        while not isinstance(loop, (ast.While, ast.For, ast.Module, *FUNCTIONS)):
+            loop = source.parents[loop]
+    if not isinstance(loop, (ast.While, ast.For)):
+        return False
+    calls = [last_name(node) for node in ast.walk(loop) if isinstance(node, ast.Call)]
+    return "sleep" not in calls and any(map(CLOCK.fullmatch, calls))
+
+
+def draws_unseeded(sources: list[Source]) -> bool:
+    calls = [(source.full_name(call.func), call) for source in sources for call in source.calls]
+    seeded = any(last_name(call) == "seed" and (call.args or call.keywords) for _, call in calls)
+    return any(
+        not (call.args or call.keywords) if GENERATOR.fullmatch(name) else not seeded and GLOBAL_DRAW.fullmatch(name)
+        for name, call in calls
+    )
+
+
 def hazards(source: Source, has_pool: bool) -> Iterator[tuple[str, ast.AST]]:
     """Yields the code that seems to rely on something that environments simulate. Package pins explains each kind."""
-    yield from timed(source)
+    for kind, node in timed(source):
+        yield kind, node
+        if kind == "elapsed" and is_budget(source, node):
+            yield "budget", node
     for node in source.references:
         if last_name(node) in FILE_TIMES:
             yield "file time", node
@@ -143,9 +174,15 @@ def first_hazards(sources: list[Source], has_pool: bool) -> dict[str, dict[str, 
     return {kind: {"File": file, "Line": line} for file, line, kind in sorted(places, reverse=True)}
 
 
-def warnings(script: Source, names: set[str], calls: set[str], budget: dict[str, object]) -> dict[str, list[str]]:
+def warnings(
+    sources: list[Source], names: set[str], calls: set[str], budget: dict[str, object]
+) -> dict[str, list[str]]:
     """Returns the warnings for each runtime. budget is where the code depends on elapsed time, if it does."""
+    script = sources[-1]
     native, webassembly = [], []
+    if draws_unseeded(sources):
+        native.append(REPEATS)
+        webassembly.append(REPEATS)
     if relies_on_steps(script):
         remedy = "To run it, end the script with: for _ in steps(): pass"
         native.append(f"steps() is not run automatically in a native environment. {remedy}")
@@ -184,7 +221,7 @@ def describe(sources: list[Source]) -> dict[str, object]:
         "UsesPath": "sys.path" in names,
         "InsertsPath": "sys.path.insert" in names,
         "ReliesOnSteps": relies_on_steps(sources[-1]),
-        "Warnings": warnings(sources[-1], names, calls, places.get("elapsed", {})),
+        "Warnings": warnings(sources, names, calls, places.get("elapsed", {})),
         "Variables": [variable for source in sources for variable in variables(source)],
         "Hazards": places,
     }

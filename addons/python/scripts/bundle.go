@@ -49,6 +49,9 @@ func (j *Job) bundleScript(ctx context.Context, p software.Program, runtime []by
 	if err != nil {
 		return b, j.Unreadable(p.Key, p.Name, err)
 	}
+	if at, found := script.Hazards["budget"]; found && (runtime != nil || !j.Sets("SHEAF_CLOCK_STEP")) {
+		return b, j.Fail(p.Key, "line %d of %s ends a loop by elapsed time, but a task has no real clock; count iterations instead", at.Line, at.File)
+	}
 	provided := slices.Clone(packages.Modules)
 	for _, other := range j.OtherInputs {
 		provided = append(provided, cpython.TopModule(other))
@@ -130,7 +133,7 @@ func (j *Job) checkWebAssembly(ctx context.Context, p software.Program, runtime 
 	warnings = slices.Clip(script.Warnings.WebAssembly)
 	if script.NeedsNumba() && !slices.Contains(provided, "numba") {
 		warnings = append(warnings, script.Name+": numba's functions run as plain Python in WebAssembly, "+
-			"and their random numbers, rounding and overflows may differ. Compiling them is much faster: use --requirements, or --with numba.")
+			"and their random numbers and rounding may differ. Compiling them is much faster: use --requirements, or --with numba.")
 	}
 	return warnings, err
 }

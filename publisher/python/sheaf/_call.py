@@ -153,6 +153,8 @@ class Call:
             values = {**self._texts, **self._shared, **self._load(without=self._shared)}  # in their given order
             if self._ambient and self.draws:
                 self._ambient.before_calling()
+            if "warnings" in sys.modules:  # a call must repeat the warnings that the task's earlier calls have shown
+                sys.modules["warnings"]._filters_mutated()
             result = values.pop(FUNCTION)(*self._leading(), **values)
             if isinstance(result, GeneratorType):
                 result = yield from result

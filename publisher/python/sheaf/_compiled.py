@@ -174,8 +174,6 @@ class Compiled:
         calls = list(_setters(used))
         if not self.modules.environment:
             calls = [call for call in calls if call[2][:1] != ("mode.string_storage",)]  # tasks have no pyarrow
-        elif "numpy" in names and "numpy" in sys.modules and "raise" in sys.modules["numpy"].geterr().values():
-            calls.append(("numpy", "seterr", (), sys.modules["numpy"].geterr()))
         return {"library settings": calls} if calls else {}
 
 

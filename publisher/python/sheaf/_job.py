@@ -20,6 +20,7 @@ from typing import Any, Union
 
 from . import _call, _installed, _stack, _values
 from ._environment import Environment, long_form
+from ._errors import refusal
 from ._luggage import Luggage, name_of
 from ._parameters import MAX_TASKS, numpy_type, repeated, snapshot
 from ._program import OWN_TABLE
@@ -197,6 +198,11 @@ class Job:
         environment = self.luggage.environment
         self.luggage.check_versions()
         self.native = bool(self._function) and self.luggage.runs_natively()
+        if self.luggage.budgets and not (self.native and "SHEAF_CLOCK_STEP" in (options.get("env") or ())):
+            raise refusal(
+                f"{self.luggage.budgets[0]} ends a loop by elapsed time, but a task has no real clock; "
+                "count iterations instead"
+            )
         own = ("requirements", "native", *(["publish"] if environment else []))
         keys = self._keys({key: value for key, value in options.items() if key not in own})
         if environment and self._file:

@@ -22,6 +22,7 @@ from ._parameters import without_pandas
 UNNAMED_TYPES = {cls: name for name, cls in vars(types).items() if type(cls) is type and cls.__module__ == "builtins"}
 WRITEABLE = 0x400  # among an array's flags; reading flags.writeable may issue a warning
 MPMATH_SETTINGS = {"mp": ("prec", "pretty", "rounding", "trap_complex"), "iv": ("prec", "pretty"), "fp": ("pretty",)}
+NUMPY_ERRORS = {"divide": "warn", "over": "warn", "under": "ignore", "invalid": "warn"}
 PRINT_OPTIONS = {
     "edgeitems": 3,
     "threshold": 1000,
@@ -60,6 +61,10 @@ def settings(used: Collection[str]) -> dict[str, Any]:
         changed = {name: options[name] for name, default in PRINT_OPTIONS.items() if options[name] != default}
         if changed:
             found["numpy print options"] = changed
+        errors = sys.modules["numpy"].geterr()
+        if errors != NUMPY_ERRORS:
+            handled = {"call", "log"} & {*errors.values()}
+            found["numpy errors"] = errors, sys.modules["numpy"].geterrcall() if handled else None
     return found
 
 

@@ -34,7 +34,9 @@ class Luggage(Inventory):
     ) -> None:
         super().__init__(Modules(environment or provider, stack))
         self.environment = environment
-        self.needs_native = False  # to raise floating-point errors, or to read the results of a native job
+        self.needs_native = False  # to read the results of a native job
+        self.may_draw = False  # random numbers
+        self.budgets: list[str] = []  # the functions that run for a given time
         self._prepared: set[str] | None = None  # the packages with which the environment was last checked
         self.contents: dict[str, Any] = {}
         self.copies: collections.Counter[int] = collections.Counter()  # of random generators, by their state
@@ -201,10 +203,11 @@ class Luggage(Inventory):
                     f"tasks get copies of the random generator in {name}, so they draw the same numbers; "
                     + _randomness.REMEDY
                 )
-        self._warn(review.warnings() + ([] if self.environment else review.traps()))
+        self._warn(review.warnings())
         self.contents.update(review.values)
         self.names |= review.names
-        self.needs_native |= bool(review.traps())
+        self.may_draw |= review.may_draw()
+        self.budgets += review.budgets
         if self.environment and self._needs(self.environment):
             self._prepare(self.environment)  # now, because submit() starts its job in another thread
 

@@ -278,6 +278,10 @@ def configure(settings: dict[str, Any]) -> None:
         sys.setrecursionlimit(settings["recursion limit"])
     if "numpy print options" in settings:
         import_module("numpy").set_printoptions(**settings["numpy print options"])
+    if "numpy errors" in settings:
+        modes, handler = settings["numpy errors"]
+        import_module("numpy").seterr(**modes)
+        import_module("numpy").seterrcall(handler)
     for entry in reversed(settings.get("warning filters", ())):
         import_module("warnings").filterwarnings(*entry)
 

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import os
 import reprlib
-import sys
 from types import ModuleType
 from typing import Any
 
 from . import _randomness, _secrets
 from ._reads import Reads
 
-NO_TRAPS = "but tasks cannot detect them, and continue with inf or NaN; test results with numpy.isfinite"
+RANDOM = {"random", "Random", "SystemRandom", "default_rng", "RandomState", "rvs", "urandom", "uuid4", "secrets"}
 
 
 class Review:
@@ -22,10 +21,11 @@ class Review:
         self.files: set[str] = set()  # that the code and the values come from
         self.generators: dict[int, str] = {}  # the names of copied generators, by their state
         self.draws: set[str] = set()  # the modules whose global generator is used
+        self.has_generator = False  # or a method of a global one
         self.keywords: set[str] = set()  # that the code passes
+        self.budgets: list[str] = []  # the functions that run for a given time
         self.notes: list[str] = []
         self.failing_imports: list[str] = []  # notes that still lack their remedy
-        self._traps: list[str] = []
 
     def value(self, name: str, value: Any) -> None:
         """Checks a string, or the entries of a dictionary, found in the variable of that name."""
@@ -49,8 +49,6 @@ class Review:
         self.keywords |= reads.keywords
         if "is nan" in reads.names:
             self.notes.append(f"{name} compares with 'is nan', but a NaN reaches tasks as a copy; use isnan()")
-        if reads.names & {"errstate", "seterr"} and "raise" in reads.strings:
-            self._traps.append(f"{name} asks numpy to raise floating-point errors, {NO_TRAPS}")
         if reads.names >= {"sys", "argv"}:
             self.notes.append(f"{name} reads sys.argv, which is not sent to tasks; pass the values as parameters")
         for variable in sorted(reads.environment):
@@ -66,12 +64,9 @@ class Review:
             "keep it out of the function and its parameters"
         )
 
-    def traps(self) -> list[str]:
-        """Returns the warnings about floating-point errors, which apply only to WebAssembly."""
-        notes = list(self._traps)
-        if "numpy" in self.names and "numpy" in sys.modules and "raise" in sys.modules["numpy"].geterr().values():
-            notes.append(f"numpy is set to raise floating-point errors, {NO_TRAPS}")
-        return notes
+    def may_draw(self) -> bool:
+        """Reports whether the code seems to use random numbers, with or without a seed of its own."""
+        return bool(self.has_generator or self.draws or self.names & RANDOM)
 
     def warnings(self) -> list[str]:
         return self.notes + [

@@ -22,6 +22,7 @@ from typing import Any
 
 from . import _borrowed, _instances, _libraries, _randomness, _rebuild, _relations, _sets, _source, _stack
 from ._attributes import Attributes
+from ._budgets import has_budget
 from ._classes import ATOMS, CACHED, METHODS, Classes, written
 from ._compiled import Compiled
 from ._errors import CannotTravel, refusal
@@ -228,6 +229,7 @@ class Pickler(pickle.Pickler):
     def generator(self, obj: Any) -> tuple[Any, ...] | None:
         """Notes a random generator. Each task replaces the function's unseeded generators with new ones."""
         state = _randomness.state_of(obj)
+        self.review.has_generator |= state is not None or bool(_randomness.global_generator(obj))
         if state is None:
             return None
         hidden = sys.modules.get("numpy.random.mtrand")
@@ -262,6 +264,8 @@ class Pickler(pickle.Pickler):
         else:
             self.review.files.add(f.__code__.co_filename)
             self.review.code(f.__name__, reads)
+            if source and has_budget(source.text):
+                self.review.budgets.append(f.__name__)
             self.review.source(f.__name__, source.text if source else "\n".join(sorted(reads.strings)))
 
         number = self.inventory.number

@@ -7,6 +7,7 @@ import errno
 import json
 import os
 import random
+import subprocess
 import sys
 
 import mpmath
@@ -116,6 +117,11 @@ def test_jobs_draw_new_numbers_unless_seeded():
 
     assert len(draws(sheaf.local()) | {*sheaf.local().map(lambda n: random.random(), n=0).results()}) == 3
     assert len(draws(sheaf.local(seed=5)) | draws(sheaf.local(seed=5))) == 2
+
+
+def test_a_repeated_program_draws_new_numbers():
+    program = "import random, sheaf; print(sheaf.local().submit(random.random).result())"
+    assert len({subprocess.check_output([sys.executable, "-c", program], timeout=600) for _ in range(2)}) == 2
 
 
 def test_settings_of_libraries(native_cluster):

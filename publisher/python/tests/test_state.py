@@ -1,6 +1,7 @@
 """State that pickle and its relatives are known to lose reaches the task."""
 
 import random
+import time
 import warnings
 
 import mpmath
@@ -163,15 +164,31 @@ def test_warnings_that_are_errors(native_cluster):
     assert native_cluster.map(f, text=["bad", "harmless"]).results() == ["raised", None]
 
 
-def test_floating_point_errors_are_not_raised():
-    with np.errstate(divide="raise"), pytest.warns(sheaf.TravelWarning, match="floating-point"):
-        sheaf.what_travels(lambda x: np.log(x))
+def test_floating_point_errors_are_raised():
+    with np.errstate(divide="raise"):
+        table = sheaf.local().map(lambda x: np.log(x), x=[1, 0])
+    assert table[0].result() == 0 and isinstance(table[1].exception(), FloatingPointError)
+
+
+def test_each_packed_call_shows_its_own_warnings():
+    table = sheaf.local().map(lambda x: int(np.log(x)), x=[0, 0, 0], chunksize=3)
+    assert all("divide by zero" in row.exception().traceback for row in table.rows())
+
+
+def test_time_budgets_are_refused():
+    def search(seconds):
+        began, tried = time.time(), 0
+        while time.time() - began < seconds:
+            tried += 1
+        return tried
+
+    with pytest.raises(sheaf.CannotTravel, match="search ends a loop by elapsed time"):
+        sheaf.local().map(search, seconds=[1])
 
 
 @pytest.mark.parametrize(
     ("text", "told"),
     [
-        ("import numpy as np\nf = lambda: np.seterr(all='raise')", "floating-point"),
         ("import numpy as np\nf = lambda x: x is np.nan", "isnan"),
         ("import numpy as np\nx = np.ones(3)\na, b = x[1:], x[:2]\nf = lambda: a + b", "a and b share memory"),
         ("s = set(range(99))\nfor n in {*s} - {7, 8}: s.remove(n)\nf = lambda: [*s]", "s has a different order"),
