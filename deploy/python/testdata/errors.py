@@ -60,6 +60,7 @@ for kind in np.float16, np.float32, np.float64, np.longdouble:
         assert flags(function, many) == OVER, (kind, function)
         assert flags(function, among_ones(np.nan, kind, 0)) == 0, (kind, function)
     assert flags(np.add.at, many, [1], large) == OVER
+    assert flags(np.floor_divide.at, many, [2], kind(0)) == DIVIDE
     assert flags(np.prod, np.full(9, small)) == UNDER
 
 matrix = np.full((40, 40), 1e200)
