@@ -36,6 +36,7 @@ type Plan struct {
 
 	publish       []string           // the private packages that may be uploaded
 	quoted        map[parameter]bool // see JobFile
+	earlier       []Blob             // see EarlierPrograms
 	unpacked      *Plan              // of a packed plan
 	fetched       bool               // it repeats a fetched job, and has no Versions to publish
 	optionalSetup bool               // see NeedsSetup

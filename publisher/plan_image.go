@@ -24,8 +24,20 @@ func (p *Plan) addImage(image *software.Image, what, file string) Blob {
 	for _, l := range image.Layers {
 		p.add(Blob{Digest: l.Digest, Size: l.Size, What: l.What, File: file, open: l.Open})
 	}
+	for _, program := range image.Earlier {
+		p.earlier = append(p.earlier, memoryBlob(what, file, program))
+	}
 	p.Spec.Image, p.Warnings = new(image.Needs), append(p.Warnings, image.Warnings...)
 	return memoryBlob(what, file, image.Manifest)
+}
+
+// EarlierPrograms returns the programs that earlier releases made of the same files. They are not uploaded, but
+// recomputing those releases' results needs them.
+func (p *ChainPlan) EarlierPrograms() (blobs []Blob) {
+	for _, step := range p.steps {
+		blobs = append(blobs, step.earlier...)
+	}
+	return blobs
 }
 
 // FitOldCluster always returns an error.

@@ -47,7 +47,7 @@ func BuildFor(ctx context.Context, j *software.Job, spec *requirements.Spec) (*s
 // planned returns the environment in the planner's terms.
 func (e *Environment) planned() *software.Environment {
 	out := &software.Environment{
-		Image: software.Image{Manifest: e.Encode(), Meter: e.Meter(), Needs: *e.Needs(), Warnings: e.Notes},
+		Image: software.Image{Manifest: e.Encode(), Meter: e.Meter(), Needs: *e.Needs(), Warnings: e.Notes, Earlier: e.Earlier()},
 		Lock:  e.Lock.Encode(), Python: e.Lock.Python, Modules: e.Modules, Commands: e.Commands, ExtendsPath: e.ExtendsPath,
 	}
 	for _, layer := range e.Layers {

@@ -72,6 +72,7 @@ type Image struct {
 	Needs    task.Image
 	Layers   []Layer
 	Warnings []string
+	Earlier  [][]byte // what earlier releases signed in place of Manifest
 
 	Args []string // the tasks' whole command; set only for an image that the job names
 }

@@ -78,6 +78,13 @@ func (m *Manifest) Encode() []byte {
 	return append(fmt.Appendf(nil, manifestHeader, max(m.Version, 1)), text...)
 }
 
+// Earlier returns the encodings of the manifest under versions 2 and 3, which older jobs may have had.
+func (m *Manifest) Earlier() [][]byte {
+	two, three := *m, *m
+	two.Version, three.Version = 2, 3
+	return [][]byte{two.Encode(), three.Encode()}
+}
+
 // Decode reads what Encode wrote, and nothing else. Errors wrap ErrImage.
 func Decode(b []byte) (*Manifest, error) {
 	if len(b) > maxManifest {

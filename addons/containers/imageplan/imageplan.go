@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -55,7 +56,9 @@ func Read(ctx context.Context, j *software.Job, tell func(read, all int64)) (*so
 	if err != nil {
 		return nil, err
 	}
-	return describe(j.Image, choice, args), nil
+	out := describe(j.Image, choice)
+	out.Args, out.Earlier = args, append(choice.Earlier(), saved.Encode())
+	return out, nil
 }
 
 // OfExecutables returns the image for a job whose program is a static executable. See image.OfExecutables.
@@ -67,12 +70,14 @@ func OfExecutables(ctx context.Context, j *software.Job, files map[string][]byte
 	if err != nil {
 		return nil, err
 	}
-	return describe(j.Main.Name, saved, nil), nil
+	out := describe(j.Main.Name, saved)
+	out.Earlier = slices.Collect(maps.Values(files))
+	return out, nil
 }
 
 // describe returns an image in the planner's terms.
-func describe(name string, c *image.Saved, args []string) *software.Image {
-	out := &software.Image{Manifest: c.Encode(), Meter: c.Meter(), Needs: *c.Needs(), Args: args}
+func describe(name string, c *image.Saved) *software.Image {
+	out := &software.Image{Manifest: c.Encode(), Meter: c.Meter(), Needs: *c.Needs()}
 	for i, l := range c.Layers {
 		open := func(ctx context.Context) (io.ReadCloser, error) { return c.Open(ctx, l) }
 		out.Layers = append(out.Layers, software.Layer{Digest: l.Blob, Size: l.Size, What: fmt.Sprintf("layer %d of %s", i+1, name), Open: open})

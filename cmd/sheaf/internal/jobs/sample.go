@@ -73,6 +73,7 @@ func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string, v
 			return referee.Report{}, err
 		}
 		r.Offer(plan.Blobs)
+		r.Offer(plan.EarlierPrograms())
 	}
 	report, err := r.CheckFolder(a.Context, dir, verified.Statement)
 	if publisher.CodeOf(err) == publisher.CodeCheckFailed {
