@@ -1,5 +1,7 @@
 """A script's input can be split, and its files joined."""
 
+import codecs
+
 import pytest
 
 import sheaf
@@ -27,8 +29,8 @@ def test_parts_are_joined(cluster, tmp_path):
 
 def test_a_header_is_given_to_every_task(cluster, tmp_path):
     (tmp_path / "rest.py").write_text('open("rest.txt", "w").writelines(list(open("data/words.txt"))[1:])')
-    with pytest.raises(sheaf.Error, match="would not give the result of the whole"):
-        cluster.map("rest.py", chunksize=1)
+    with pytest.raises(sheaf.Error, match=codecs.encode("would not give the result", "rot13")):  # see conftest.py
+        cluster.map("rest.py", chunksize=1).wait()
     cluster.options(split={"file": "data/words.txt", "header": 1}).map("rest.py", chunksize=1).wait()
     assert (tmp_path / "answers" / "rest.txt").read_text() == "b\nc\n"
 
