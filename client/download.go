@@ -30,11 +30,12 @@ type SharedCache interface {
 	IsPrivate(ctx context.Context) bool
 }
 
-// privateKey marks the context of an attempt whose files must not pass through mirrors, or a cache that others can read.
-type privateKey struct{}
+// attemptKey is where a context has the attempt that downloads are for. Its private files must not pass through mirrors, or
+// a cache that others can read.
+type attemptKey struct{}
 
 func forAttempt(ctx context.Context, a *protocol.Attempt) (context.Context, context.CancelFunc) {
-	return context.WithCancel(context.WithValue(ctx, privateKey{}, a.Private))
+	return context.WithCancel(context.WithValue(ctx, attemptKey{}, *a))
 }
 
 // worthSharing excludes small inputs, which cost a network file system more than they save.
@@ -49,7 +50,8 @@ func (a *Agent) take(ctx context.Context, s span) (*cached, error) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	private, _ := ctx.Value(privateKey{}).(bool)
+	attempt, _ := ctx.Value(attemptKey{}).(protocol.Attempt)
+	private := attempt.IsPrivate(s.blob)
 	shares, triedShared := a.cfg.Shared != nil && s.worthSharing() && (!private || a.cfg.Shared.IsPrivate(ctx)), false
 	var transfers []*remote.Transfer
 	f, err := a.cache.take(ctx, s.digest, limit, func(have int64, w io.Writer) error {

@@ -3,6 +3,7 @@ package protocol
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"unicode"
@@ -273,6 +274,12 @@ type Attempt struct {
 	DeadlineMillis uint64         `msgpack:"d"` // from the reply's arrival
 	Version        Signed         `msgpack:"v"`
 	Private        bool           `msgpack:"P,omitempty"` // its files come only from coordinators, on a signed request
+	PublicFiles    []task.Digest  `msgpack:"-"`           // except for these; a client that restarts can do without the list
+}
+
+// IsPrivate reports whether a blob that the attempt reads is a private file.
+func (a *Attempt) IsPrivate(blob task.Digest) bool {
+	return a.Private && !slices.Contains(a.PublicFiles, blob)
 }
 
 // Signed is a publisher's signature over a program (SignVersion), with its project and app.
@@ -392,6 +399,9 @@ type levelBytes struct {
 	Limits  task.Limits `msgpack:"l"`
 	Signed  Signed      `msgpack:"s"`
 	Stdin   string      `msgpack:"i,omitempty"`
+
+	Private     bool          `msgpack:"P,omitempty"`
+	PublicFiles []task.Digest `msgpack:"F,omitempty"`
 }
 
 func (l *levelBytes) holds(a *Attempt) bool {
@@ -444,7 +454,10 @@ func (b *exchangeBytes) level(a *Attempt) uint16 {
 		}
 	}
 	t := &a.Task
-	b.Levels = append(b.Levels, levelBytes{Job: t.Job, Level: t.Level, Program: t.Program, Meter: t.Meter, Limits: t.Limits, Signed: a.Version, Stdin: t.Stdin})
+	b.Levels = append(b.Levels, levelBytes{
+		Job: t.Job, Level: t.Level, Program: t.Program, Meter: t.Meter, Limits: t.Limits, Signed: a.Version, Stdin: t.Stdin,
+		Private: a.Private, PublicFiles: a.PublicFiles,
+	})
 	return uint16(len(b.Levels) - 1)
 }
 
@@ -481,7 +494,7 @@ func (b *exchangeBytes) reply() (*ExchangeReply, error) {
 		}
 		l := &b.Levels[a.Level]
 		x.Attempts = append(x.Attempts, Attempt{
-			ID: a.ID, Sum: a.Sum, DeadlineMillis: a.DeadlineMillis, Version: l.Signed,
+			ID: a.ID, Sum: a.Sum, DeadlineMillis: a.DeadlineMillis, Version: l.Signed, Private: l.Private, PublicFiles: l.PublicFiles,
 			Task: task.Task{
 				Job: l.Job, Level: l.Level, Index: a.Index, Program: l.Program, Meter: l.Meter,
 				Args: a.Args, Inputs: a.Inputs, Limits: l.Limits, Seed: a.Seed, Stdin: l.Stdin, Setup: a.Setup,

@@ -99,8 +99,11 @@ func TestReplyArrives(t *testing.T) {
 		{Done: &protocol.Done{Job: task.JobID{1}, Existed: true, Time: 9}},
 		{Exchange: &protocol.ExchangeReply{
 			Acks: []protocol.Ack{protocol.AckAccepted, protocol.AckGone}, Reason: task.ReasonNoJobs, NextMillis: 5000, Time: 1,
-			Attempts: []protocol.Attempt{{ID: 1, Task: task.Task{Args: []string{"x"}}, Version: protocol.Signed{Project: "p", Signature: []byte{1}}}},
-			Members:  []protocol.Member{{Node: "a", URL: "http://127.0.0.1:1"}}, Leader: "a",
+			Attempts: []protocol.Attempt{
+				{ID: 1, Task: task.Task{Args: []string{"x"}}, Version: protocol.Signed{Project: "p", Signature: []byte{1}}},
+				{ID: 2, Task: task.Task{Job: task.JobID{2}}, Private: true, PublicFiles: []task.Digest{{3}}},
+			},
+			Members: []protocol.Member{{Node: "a", URL: "http://127.0.0.1:1"}}, Leader: "a",
 		}},
 	} {
 		got, err := protocol.DecodeReply(sent.Encode())

@@ -47,6 +47,9 @@ type ClusterView struct {
 	// Joins reports whether the cluster accepts jobs with rules for joining their files.
 	Joins bool `json:"supports_joins,omitempty"`
 
+	// PublicFiles reports whether a private job may have public blobs among its programs and inputs.
+	PublicFiles bool `json:"supports_public_files,omitempty"`
+
 	// MembersOnly reports whether reading, submitting and volunteering all need an approved account.
 	MembersOnly bool `json:"members_only,omitempty"`
 

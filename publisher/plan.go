@@ -75,6 +75,7 @@ type planner struct {
 	memo        software.Memo
 	environment *software.Environment // set by chooseSoftware, if the job needs one
 	models      software.Models       // also set by chooseSoftware
+	stockEngine bool                  // models.Engine is Sheaf's, and not the user's own build
 	cells       []Blob                // the files in its input columns
 }
 
@@ -285,6 +286,7 @@ func (pl *planner) program(key, name string, limits task.Limits, runtime shipped
 	case err != nil:
 		return shipped{}, pl.fileError(key, name, err)
 	}
+	p.blob.Public = pl.stockEngine && name == pl.models.Engine
 	return shipped{p.Under(pl.Contract), p.blob}, nil
 }
 
@@ -361,6 +363,7 @@ func (pl *planner) planInputs(ctx context.Context, p *Plan, key string, files []
 		if err != nil {
 			return pl.fileError(fmt.Sprintf("%s[%d]", key, i), in.File, err)
 		}
+		file.Public = slices.Contains(pl.models.Public, file.Digest.String())
 		*to = append(*to, p.input(in.Path, file))
 	}
 	return nil

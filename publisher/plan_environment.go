@@ -45,6 +45,7 @@ func (pl *planner) chooseSoftware(ctx context.Context) (err error) {
 		pl.Env = MergeEnv(pl.models.Env, pl.Env)
 	}
 	if pl.models.Engine != "" {
+		pl.stockEngine = pl.Runtime == ""
 		pl.Program, pl.Runtime = pl.models.Engine, ""
 		pl.allowForLibraries(&pl.Limits, "limits", pl.ChosenLimits)
 	}

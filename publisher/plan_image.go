@@ -22,7 +22,7 @@ func (pl *planner) planImage(ctx context.Context, p *Plan, tell func(read, all i
 // addImage adds an image's layers and warnings to the plan, and returns its manifest.
 func (p *Plan) addImage(image *software.Image, what, file string) Blob {
 	for _, l := range image.Layers {
-		p.add(Blob{Digest: l.Digest, Size: l.Size, What: l.What, File: file, open: l.Open})
+		p.add(Blob{Digest: l.Digest, Size: l.Size, What: l.What, File: file, Public: l.Public, open: l.Open})
 	}
 	for _, program := range image.Earlier {
 		p.earlier = append(p.earlier, memoryBlob(what, file, program))

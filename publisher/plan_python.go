@@ -57,6 +57,7 @@ func (pl *planner) loadRuntime(ctx context.Context) (runtime shipped, err error)
 	if err != nil {
 		return runtime, pl.fail("runtime", "%s: %w", path, err)
 	}
+	runtime.blob.Public = pl.Runtime == ""
 	return runtime, nil
 }
 

@@ -119,6 +119,7 @@ type Blob struct {
 	What   string // for people: "input digits.csv", "program train.wasm"
 	File   string // path of the local file that it is made of; "" where it is made of none
 	Result bool   // it is an output that the cluster already has, and is not uploaded
+	Public bool   // anyone can get it elsewhere, so mirrors may serve it even for a private job
 
 	open func(ctx context.Context) (io.ReadCloser, error)
 }

@@ -91,6 +91,9 @@ type JobSpec struct {
 	Columns []string `msgpack:"h,omitempty" since:"4"`
 
 	Private *Privacy `msgpack:"P,omitempty" since:"4"` // nil: the job is public
+
+	// PublicFiles lists the programs and inputs of a private job that are public blobs, such as Sheaf's runtimes.
+	PublicFiles []Digest `msgpack:"F,omitempty" since:"5"`
 }
 
 // InputBytes returns the size of the inputs that all tasks of level 0 share.

@@ -42,6 +42,30 @@ func (p *Privacy) Conceal(d Digest) Digest {
 	return Sum(slices.Concat([]byte("sheaf private 1\n"), p.Salt[:], d[:]))
 }
 
+// IsPublicFile reports whether one of the job's files is a public blob.
+func (s *JobSpec) IsPublicFile(d Digest) bool {
+	return s.Private == nil || slices.Contains(s.PublicFiles, d)
+}
+
+// SetPublicFiles makes PublicFiles list those of the job's programs and inputs that are among public, or were listed before.
+func (s *JobSpec) SetPublicFiles(public []Digest) {
+	examiner, _ := s.Examiner()
+	files := []Digest{s.Program, examiner}
+	if s.Reduce != nil {
+		files = append(files, s.Reduce.Program)
+	}
+	for _, in := range s.AllInputs() {
+		files = append(files, in.Blob)
+	}
+	public = slices.Concat(s.PublicFiles, public)
+	s.PublicFiles = nil
+	for _, d := range files {
+		if slices.Contains(public, d) && !s.IsPublicFile(d) {
+			s.PublicFiles = append(s.PublicFiles, d)
+		}
+	}
+}
+
 func (s *JobSpec) validatePrivacy() error {
 	switch {
 	case s.Private == nil:

@@ -50,9 +50,9 @@ func (e *Environment) planned() *software.Environment {
 		Image: software.Image{Manifest: e.Encode(), Meter: e.Meter(), Needs: *e.Needs(), Warnings: e.Notes, Earlier: e.Earlier()},
 		Lock:  e.Lock.Encode(), Python: e.Lock.Python, Modules: e.Modules, Commands: e.Commands, ExtendsPath: e.ExtendsPath,
 	}
-	for _, layer := range e.Layers {
+	for i, layer := range e.Layers {
 		open := func(context.Context) (io.ReadCloser, error) { return e.Open(layer) }
-		out.Layers = append(out.Layers, software.Layer{Digest: layer.Blob, Size: layer.Size, What: "the layer with " + e.Describe(layer), Open: open})
+		out.Layers = append(out.Layers, software.Layer{Digest: layer.Blob, Size: layer.Size, What: "the layer with " + e.Describe(layer), Public: e.Contents[i].Public, Open: open})
 	}
 	for _, p := range slices.Concat(e.Lock.Conda, e.Lock.Wheels) {
 		out.Packages = append(out.Packages, software.Package{Name: p.Name, Version: p.Version, Private: p.Private})

@@ -96,6 +96,7 @@ func (s *Store) Add(ctx context.Context, to *software.Models, ref Ref, hints []s
 		to.Inputs = append(to.Inputs, software.Input{Path: path.Join(inputDir, ref.folder(), "refs", name), File: pointer})
 	}
 	to.Pinned = append(to.Pinned, rev.pin(ref))
+	to.Public = append(to.Public, rev.publicDigests()...)
 	return err
 }
 

@@ -44,6 +44,7 @@ func (s *Store) GGUF(ctx context.Context, dir, name string) (found software.Mode
 			return found, err
 		}
 		local, found.Pinned = filepath.Join(s.Cache, rev.path(ref, rev.Files[0])), []software.Package{rev.pin(ref)}
+		found.Public = rev.publicDigests()
 	}
 	found.Inputs = []software.Input{{Path: "model.gguf", File: local}}
 	return found, err

@@ -239,6 +239,14 @@ func (l *live) files(private bool) *set {
 	return &l.public
 }
 
+// addSoftware adds a private job's programs, and those of its files that are public.
+func (l *live) addSoftware(spec *task.JobSpec) {
+	state.JobPrograms(spec, l.outputs.add)
+	for _, d := range spec.PublicFiles {
+		l.public.add(d)
+	}
+}
+
 // gatherJobs finds programs, inputs, and indexes with what their pages name.
 func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error {
 	var indexes []index
@@ -247,7 +255,7 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 		for spec := range s.Chains.Unfinished() {
 			private := spec.Private != nil
 			if private {
-				state.JobPrograms(spec, l.outputs.add)
+				l.addSoftware(spec)
 			} else if c.smallOnly {
 				continue
 			}
@@ -271,7 +279,7 @@ func (c *walk) gatherJobs(ctx context.Context, l *live, since task.Millis) error
 			private := spec.Private != nil
 			add := l.files(private).add
 			if private && !s.Forgotten(n) {
-				state.JobPrograms(spec, add)
+				l.addSoftware(spec)
 			}
 			switch {
 			case s.NeedsInputs(n, since):

@@ -10,7 +10,7 @@ import (
 
 // WalkRunning tells a library of the blobs that a running job needs to get past its current level.
 func WalkRunning(ctx context.Context, node Node, n task.JobNumber, lib Library) error {
-	w := &walker{node, lib, Public}
+	w := &walker{Node: node, lib: lib, files: Public}
 	j, spec, indexes := w.copyJob(n)
 	if spec == nil {
 		return nil
@@ -19,7 +19,7 @@ func WalkRunning(ctx context.Context, node Node, n task.JobNumber, lib Library) 
 	of, released := Origin{Job: j.ID, Level: uint8(len(j.Stages) - 1)}, false
 	w.View(func(s *state.State) { released = !s.Forgotten(n) && s.StageReleased(j.Stages[of.Level]) })
 	program := func(digest task.Digest) error {
-		return lib.Take(ctx, []Needed{{Area: w.files, Digest: digest, Size: UnknownSize, For: "its program " + digest.Short(), Spent: digest.IsZero()}})
+		return lib.Take(ctx, []Needed{{Area: w.areaOf(digest), Digest: digest, Size: UnknownSize, For: "its program " + digest.Short(), Spent: digest.IsZero()}})
 	}
 	switch {
 	case released: // the next level is made from the results

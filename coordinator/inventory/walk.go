@@ -114,7 +114,7 @@ func (f fixed) View(fn func(*state.State)) { fn(f.state) }
 
 // WalkLive is Walk on a running node. It calls the library only between views.
 func WalkLive(ctx context.Context, node Node, lib Library) error {
-	w := walker{node, lib, Public}
+	w := walker{Node: node, lib: lib, files: Public}
 	var jobs []task.JobNumber
 	var steps []*task.JobSpec
 	w.View(func(s *state.State) {
@@ -149,14 +149,23 @@ type walker struct {
 	Node
 	lib   Library
 	files Area // where the current job has its inputs, indexes and sheaves
+
+	public []task.Digest // the exceptions; see task.JobSpec.PublicFiles
+}
+
+func (w *walker) areaOf(input task.Digest) Area {
+	if slices.Contains(w.public, input) {
+		return Public
+	}
+	return w.files
 }
 
 // forJob returns the walker for a job.
 func (w *walker) forJob(spec *task.JobSpec) *walker {
 	if spec.Private != nil {
-		return &walker{w.Node, w.lib, Outputs}
+		return &walker{w.Node, w.lib, Outputs, spec.PublicFiles}
 	}
-	return &walker{w.Node, w.lib, Public}
+	return &walker{w.Node, w.lib, Public, nil}
 }
 
 // permanent takes the programs, the public log and the records of archived jobs.
@@ -196,7 +205,7 @@ func (w *walker) inputs(ctx context.Context, spec *task.JobSpec, what string, sp
 	var need []Needed
 	if spec.Private != nil {
 		state.JobPrograms(spec, func(d task.Digest) {
-			need = append(need, Needed{Area: w.files, Digest: d, Size: UnknownSize, For: what + "its program"})
+			need = append(need, Needed{Area: w.areaOf(d), Digest: d, Size: UnknownSize, For: what + "its program"})
 		})
 	}
 	add := func(d task.Digest, size int64, name string) {
@@ -204,11 +213,11 @@ func (w *walker) inputs(ctx context.Context, spec *task.JobSpec, what string, sp
 			name = "one of its inputs"
 		}
 		if !d.IsZero() {
-			need = append(need, Needed{Area: w.files, Digest: d, Size: size, For: what + name, Spent: spent})
+			need = append(need, Needed{Area: w.areaOf(d), Digest: d, Size: size, For: what + name, Spent: spent})
 		}
 	}
 	if lock := spec.Lock(); lock != nil && spent {
-		need = append(need, Needed{Area: w.files, Digest: lock.Blob, Size: lock.Size, For: what + "its environment's lock"})
+		need = append(need, Needed{Area: w.areaOf(lock.Blob), Digest: lock.Blob, Size: lock.Size, For: what + "its environment's lock"})
 	}
 	for _, in := range spec.AllInputs() {
 		add(in.Blob, in.Size, "its input "+in.Path)

@@ -93,6 +93,9 @@ func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest
 				continue
 			}
 			j, spec := v.Job(n)
+			if spec.IsPublicFile(digest) {
+				continue
+			}
 			state.JobPrograms(spec, check)
 			state.InputDigests(spec, check)
 			for _, stage := range j.Stages {
@@ -174,7 +177,7 @@ func (f *Files) Needs(ctx context.Context, host task.Key, digest task.Digest, fr
 		v.OpenOf(id, func(_ task.AttemptID, a *state.Attempt) {
 			st, i := *v.Stage(a.Stage), uint64(a.Index)
 			j, spec := v.Job(st.Job)
-			if job := j.ID; spec.Private != nil {
+			if job := j.ID; !spec.IsPublicFile(digest) {
 				makers = append(makers, func() (task.Task, error) { return f.tasks.Of(ctx, job, spec, st.Level, st.Index, i) })
 				whole = whole || spec.Image != nil && slices.ContainsFunc(spec.Image.Layers, func(l task.Input) bool { return l.Blob == digest })
 			}

@@ -72,11 +72,8 @@ func (p *programs) fits(c checkedProgram, pages uint32) bool {
 // match its platform.
 func (c *checker) checkProgram(what string, digest task.Digest, meter uint16, memory uint64) error {
 	key, most := checkedProgram{digest, meter}, uint32(memory/task.WasmPage)
-	if c.programs.fits(key, most) {
-		return nil
-	}
 	size, err := c.sizeOf(what, digest)
-	if err != nil {
+	if err != nil || c.programs.fits(key, most) {
 		return err
 	}
 	done, err := c.programs.queues.take(c.ctx, c.by, size)

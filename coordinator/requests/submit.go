@@ -95,10 +95,10 @@ func (c *checker) admit(project string, specs ...*task.JobSpec) error {
 	if slices.ContainsFunc(specs, func(s *task.JobSpec) bool { return s.Private != nil && s.Private.Salt.IsZero() }) {
 		return protocol.Refuse(protocol.CodeInvalid, "private: the job needs a random salt")
 	}
-	if specs[0].Private != nil {
-		c.blobs = c.Private.Of(c.q.Key)
-	}
 	job := &submission{checker: c, done: func() {}}
+	if specs[0].Private != nil {
+		c.blobs = bothAreas{job, specs, c.Private.Of(c.q.Key)}
+	}
 	for _, job.spec = range specs { // programs have their own queues
 		if err := job.checkBOINC(project); err != nil {
 			return err
@@ -161,6 +161,9 @@ func (j *submission) reads(bytes int64) error {
 
 // read reads a list, a page or a manifest.
 func (j *submission) read(what string, digest task.Digest, limit int64) ([]byte, error) {
+	if slices.Contains(j.spec.PublicFiles, digest) { // coordinators would not look for it there
+		return nil, protocol.Refuse(protocol.CodeInvalid, "the %s of a private job cannot be a public file; upload it as a private one", what)
+	}
 	b, err := j.readPublic(what, digest, limit)
 	if err != nil {
 		return nil, err

@@ -23,6 +23,7 @@ func (s *Reader) ClusterView() protocol.ClusterView {
 		v.Setup = allKnow(st, 3)
 		v.Image2, v.Sites = v.Setup, v.Setup
 		v.Samples, v.StrictImages = allKnow(st, 4), allKnow(st, 5)
+		v.PublicFiles = allKnow(st, 5)
 		v.Logs, v.Private, v.MembersOnly = v.Samples, v.Samples, st.Cluster().MembersOnly
 		v.Joins = allKnow(st, 5)
 		agreed := st.Cluster().Partners

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
@@ -205,7 +206,7 @@ func TestPrivateDownloadsAreSpread(t *testing.T) {
 	})
 }
 
-// planIn plans a job with the given inputs, which are files of 2 MB in dir.
+// planIn plans a job with the given inputs, which are files in dir. It creates missing ones, with 2 MB.
 func planIn(t *testing.T, dir string, private bool, inputs ...string) *publisher.Plan {
 	t.Helper()
 	files := map[string][]byte{
@@ -213,7 +214,9 @@ func planIn(t *testing.T, dir string, private bool, inputs ...string) *publisher
 		"job.yaml":   []byte("name: test\nprogram: count.wasm\nargs: [\"{from}\"]\nsplit: {range: {from: 0, to: 2, step: 1}}\ninputs: [" + strings.Join(inputs, ", ") + "]\n"),
 	}
 	for _, name := range inputs {
-		files[name] = bytes.Repeat([]byte(name), 2_000_000/len(name))
+		if !fsutil.Exists(filepath.Join(dir, name)) {
+			files[name] = bytes.Repeat([]byte(name), 2_000_000/len(name))
+		}
 	}
 	for name, content := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
@@ -224,10 +227,7 @@ func planIn(t *testing.T, dir string, private bool, inputs ...string) *publisher
 	if err != nil {
 		t.Fatal(err)
 	}
-	file.Private = nil
-	if private {
-		file.Private = &task.Privacy{}
-	}
+	file.Public = !private
 	plan, err := file.Plan(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/remote"
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -151,7 +150,7 @@ func (a *Account) SubmitOnce(ctx context.Context, plan *publisher.Plan, say sayF
 	plan.Protect()
 	return againIfMissing(ctx, func(ctx context.Context) (task.JobID, error) {
 		defer a.hold(ctx, plan.Blobs)()
-		if err := a.uploadAll(ctx, plan.Blobs, plan.Spec.Private != nil, say); err != nil {
+		if err := a.uploadAll(ctx, plan.Blobs, say, &plan.Spec); err != nil {
 			return task.JobID{}, err
 		}
 		return a.request(ctx, a.Remote.NamedSession(a.Key, plan.Spec.Name), plan, 0)
@@ -247,8 +246,7 @@ func (a *Account) provide(ctx context.Context, project string, blobs *[]publishe
 		}
 		return err
 	}
-	private := jobs[0].Private != nil
-	if err := a.uploadAll(ctx, *blobs, private, say); err != nil {
+	if err := a.uploadAll(ctx, *blobs, say, jobs...); err != nil {
 		return err
 	}
 	for _, v := range versions {
@@ -256,7 +254,7 @@ func (a *Account) provide(ctx context.Context, project string, blobs *[]publishe
 		if err != nil {
 			return err
 		}
-		_, err = a.publish(ctx, project, v.App, v.Program, meter, private)
+		_, err = a.publish(ctx, project, v.App, v.Program, meter, !isPublic(jobs, v.Program))
 		if protocol.HasCode(err, protocol.CodeConflict) { // a job names the program itself, so it does with the other name
 			say("The program for app %s is already published in project %s under a different name, and keeps that name.", v.App, project)
 		} else if err != nil {
@@ -284,51 +282,4 @@ func (a *Account) submit(ctx context.Context, session *remote.Session, purpose p
 		a.Submitted(done.Job, spec, strict, blobs)
 	}
 	return done.Job, nil
-}
-
-func (a *Account) uploadAll(ctx context.Context, blobs []publisher.Blob, private bool, say sayFunc) error {
-	path := protocol.PathBlobs
-	if private {
-		path = protocol.PathPrivateBlobs
-	}
-	for _, b := range blobs {
-		if b.Result {
-			continue
-		}
-		if err := a.upload(ctx, path, b, say); err != nil {
-			return fmt.Errorf("uploading %s: %w", b.What, err)
-		}
-	}
-	return nil
-}
-
-// large is from how many bytes on an upload takes long enough to ask first whether it is needed.
-const large = 1 << 20
-
-// upload stores a blob, unless the cluster has it already.
-func (a *Account) upload(ctx context.Context, path string, b publisher.Blob, say sayFunc) error {
-	if b.Size > large {
-		if ctx.Value(uploadAgain{}) == nil && a.isStored(ctx, path, b.Digest) {
-			return nil
-		}
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		say("Uploading %s (%s)", b.What, quantity.BytesText(b.Size))
-	}
-	return a.Remote.Upload(ctx, a.Key, path, b.Digest, b.Size, func() (io.ReadCloser, error) { return b.Open(ctx) })
-}
-
-// isStored reports whether a blob is where an upload to path would put it. Being able to read it proves nothing, since
-// a private job's files are not public ones, nor the other way round.
-func (a *Account) isStored(ctx context.Context, path string, blob task.Digest) bool {
-	if path == protocol.PathPrivateBlobs {
-		v, err := Get[protocol.HeldView](ctx, a, path+blob.String())
-		return err == nil && v.Held
-	}
-	if a.Remote.Download(ctx, blob, 0, 1, io.Discard) != nil { // this also finds damage
-		return false
-	}
-	v, err := Get[protocol.HeldView](ctx, a, protocol.HeldPath(blob))
-	return v.Held || err != nil // a cluster without that route has only public files
 }

@@ -82,6 +82,7 @@ type Layer struct {
 	Digest task.Digest
 	Size   int64
 	What   string // for people
+	Public bool   // it holds nothing but public packages
 	Open   func(context.Context) (io.ReadCloser, error)
 }
 
@@ -101,6 +102,7 @@ type Models struct {
 	Inputs []Input
 	Env    []string // what makes libraries find them
 	Pinned []Package
+	Public []string // the digests that the public hub lists for their files; a local copy may have been changed
 
 	// These are set if the main program is a file of requests.
 	Engine        string                      // the path of the module that answers them

@@ -48,7 +48,7 @@ func (s *Server) writeAppJobs(ctx context.Context, x *writer, c *contact, jobs [
 		}
 		for _, in := range j.Task.Inputs {
 			f := formats.File{Digest: in.Digest, Blob: in.Blob, Offset: in.Offset, Length: in.Length}
-			if err := s.writeFile(ctx, x, f, access{j.Private, until}, f.Length <= mostSummed, j.spec.Inputs, from); err != nil {
+			if err := s.writeFile(ctx, x, f, access{j.IsPrivate(f.Blob), until}, f.Length <= mostSummed, j.spec.Inputs, from); err != nil {
 				return err
 			}
 		}

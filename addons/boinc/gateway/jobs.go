@@ -71,13 +71,13 @@ func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []jo
 		if !slices.ContainsFunc(jobs[:i], func(earlier job) bool { return earlier.app == j.app }) {
 			j.app.write(x, c.application)
 		}
-		files, a := j.Files(), access{j.Attempts[0].Private, until}
+		files, first := j.Files(), j.Attempts[0]
 		for k := range j.Attempts { // applications of older releases refuse this field
 			j.Attempts[k].Private = false
 		}
 		command, fits := j.Argument()
 		if !fits {
-			file, err := s.storeJobFile(ctx, j, a)
+			file, err := s.storeJobFile(ctx, j, access{first.Private, until})
 			if err != nil {
 				return err
 			}
@@ -87,7 +87,7 @@ func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []jo
 			if !written[f.Digest] {
 				written[f.Digest] = true
 				turn := uint64(c.host.id) + uint64(f.Digest[0])
-				if err := s.writeFile(ctx, x, f, a, f.Length == formats.WholeBlob, j.shared, rotated(bases, turn)); err != nil {
+				if err := s.writeFile(ctx, x, f, access{first.IsPrivate(f.Blob), until}, f.Length == formats.WholeBlob, j.shared, rotated(bases, turn)); err != nil {
 					return err
 				}
 			}

@@ -38,6 +38,9 @@ type member struct {
 	bytecode *part // nil if there is nothing to compile
 }
 
+// isPublic reports whether the package's archive came straight from a public index.
+func (m *member) isPublic() bool { return m.URL != "" && m.Private == "" && m.Source.File == "" }
+
 func newBuilder(l *lock.Lock, o Options) *builder {
 	b := &builder{Options: o, lock: l, cache: cache(o.Dir)}
 	if b.Progress == nil {
@@ -53,7 +56,7 @@ func newBuilder(l *lock.Lock, o Options) *builder {
 func (b *builder) key() task.Digest {
 	inputs := []any{b.topFiles(), systemLinks, systemVariables, compileScript, pins.Variables(b.lock)}
 	for _, m := range b.members {
-		inputs = append(inputs, m.recipe, m.secrets)
+		inputs = append(inputs, m.recipe, m.secrets, m.isPublic())
 	}
 	return keyOf("image", inputs)
 }
@@ -170,7 +173,7 @@ func (b *builder) assemble(ctx context.Context, top *member) (*imageRecord, erro
 	r := &imageRecord{Manifest: image.Manifest{Version: imageVersion, Pinned: true, Arch: "amd64", Unpacked: spareEntries * block}}
 	files, entries := listing{}, spareEntries
 	for _, g := range append(groupMembers(b.members), groupOf([]*member{top})) {
-		l := layer{Name: g.name}
+		l := layer{Name: g.name, Public: g.public}
 		for _, p := range append(g.parts, end) {
 			l.Frames = append(l.Frames, p.Frame)
 			r.Unpacked += p.Unpacked

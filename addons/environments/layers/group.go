@@ -19,12 +19,14 @@ const (
 type layer struct {
 	Name   string
 	Frames []frame
+	Public bool // all of its packages are
 }
 
 // group is the parts that share a layer.
 type group struct {
-	name  string
-	parts []*part
+	name   string
+	parts  []*part
+	public bool
 }
 
 // groupMembers assigns packages to layers, lowest first. glibc comes first because compilers install files through its
@@ -60,9 +62,9 @@ func spread(members []*member, large map[*member]bool) (groups []group) {
 			small[i] = append(small[i], m)
 			continue
 		}
-		groups = append(groups, group{m.Name, []*part{m.files}})
+		groups = append(groups, group{m.Name, []*part{m.files}, m.isPublic()})
 		if m.bytecode != nil {
-			groups = append(groups, group{"bytecode of " + m.Name, []*part{m.bytecode}})
+			groups = append(groups, group{"bytecode of " + m.Name, []*part{m.bytecode}, m.isPublic()})
 		}
 	}
 	for _, bucket := range small {
@@ -74,11 +76,12 @@ func spread(members []*member, large map[*member]bool) (groups []group) {
 }
 
 func groupOf(members []*member) group {
-	g := group{name: members[0].Name}
+	g := group{name: members[0].Name, public: true}
 	if len(members) > 1 {
 		g.name += fmt.Sprintf(" and %d more", len(members)-1)
 	}
 	for _, m := range members {
+		g.public = g.public && m.isPublic()
 		g.parts = append(g.parts, m.files)
 		if m.bytecode != nil {
 			g.parts = append(g.parts, m.bytecode)

@@ -40,7 +40,7 @@ func (b *builder) assignSecrets(ctx context.Context) {
 	for _, m := range b.members {
 		downloaded := m.URL != "" || index.IsRemote(m.Private)
 		switch {
-		case m.URL != "" && m.Private == "" && m.Source.File == "":
+		case m.isPublic():
 		case strings.Contains(m.File, "manylinux"), downloaded && commonUser.Has(strings.ToLower(filepath.Base(home))): // manylinux wheels are built in containers
 			m.secrets = credentials
 		default:
