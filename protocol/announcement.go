@@ -97,8 +97,8 @@ type AnnouncedClass struct {
 type AnnouncedVersion struct {
 	Project string      `json:"project"`
 	App     string      `json:"app"`
-	Program task.Digest `json:"program"`          // of its bytes
-	Size    uint64      `json:"size"`             // bytes
+	Program task.Digest `json:"program"`          // of its bytes, or a private program's alias
+	Size    uint64      `json:"size"`             // bytes; 0 for a private program
 	Meter   uint16      `json:"meter"`            // by which its work is counted
 	Native  string      `json:"native,omitempty"` // the system and processor that it is made for; empty: it is WebAssembly, for all of them
 }

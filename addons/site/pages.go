@@ -193,7 +193,10 @@ func (s *Site) projectPage(r *http.Request, top web.Top) (web.Page, error) {
 			if app.Project != id {
 				continue
 			}
-			b := web.Program{App: app.Name, Digest: one.Program, Published: one.Published}
+			b := web.Program{App: app.Name, Published: one.Published}
+			if !one.Private {
+				b.Digest = one.Program
+			}
 			if on := task.PlatformOf(one.Meter); on.Native() {
 				b.System = summary.SystemName(on)
 			}

@@ -33,12 +33,12 @@ func (s *Log) add(a protocol.Announcement) {
 }
 
 // programsOf are the programs that a job's tasks run, each once.
-func (s *Work) programsOf(j *Job) (all []task.Digest) {
+func (s *Work) programsOf(j *Job, spec *task.JobSpec) (all []task.Digest) {
 	for _, version := range []task.VersionID{j.Map, j.Reduce, j.Examiner} {
 		if version == 0 {
 			continue
 		}
-		if program := s.registry.versions.At(version).Program; !slices.Contains(all, program) {
+		if program := s.registry.versions.At(version).announcedFor(spec); !slices.Contains(all, program) {
 			all = append(all, program)
 		}
 	}
@@ -85,7 +85,7 @@ func (s *Trust) announceVerdict(a *Attempt) {
 	}
 	evidence := task.Sum(s.work.appendLeaf(task.Leaf(uint64(a.Index), a.Exit, a.Output), a.Stage, uint64(a.Index)))
 	s.log.add(&protocol.AnnouncedVerdict{
-		Host: s.registry.hosts.At(a.Host).Key, Program: s.work.programOf(a.Stage).Program,
+		Host: s.registry.hosts.At(a.Host).Key, Program: s.work.programOf(a.Stage).announcedFor(s.work.specs[st.Job]),
 		Job: s.work.jobOf(a.Stage).ID, Level: st.Level, Task: uint64(a.Index),
 		Evidence: s.work.specs[st.Job].Private.Conceal(evidence),
 	})

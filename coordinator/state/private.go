@@ -105,7 +105,6 @@ func (s *Work) inheritedAccess(spec *task.JobSpec) *Access {
 // notePrivacy sets the access to a new job.
 func (s *Work) notePrivacy(j *Job, spec *task.JobSpec) {
 	if spec.Private == nil {
-		s.registry.makePublic(j.Map, j.Reduce, j.Examiner)
 		return
 	}
 	s.cluster.HasPrivate = true
@@ -119,10 +118,37 @@ func (s *Work) notePrivacy(j *Job, spec *task.JobSpec) {
 // makePublic notes that some programs are public blobs now.
 func (s *Registry) makePublic(versions ...task.VersionID) {
 	for _, id := range versions {
-		if id != 0 && s.versions.At(id).Private {
-			s.versions.Edit(id).Private = false
+		if id == 0 || !s.versions.At(id).Private {
+			continue
+		}
+		v := s.versions.Edit(id)
+		v.Private = false
+		if v.Concealed {
+			s.announce(v, v.Program, v.Size)
 		}
 	}
+}
+
+// announce adds a version to the public log.
+func (s *Registry) announce(v *Version, program task.Digest, size uint64) {
+	app := s.apps.At(v.App)
+	s.log.add(&protocol.AnnouncedVersion{
+		Project: s.projects.At(app.Project).Name, App: app.Name, Program: program, Size: size, Meter: v.Meter, Native: task.PlatformOf(v.Meter).String(),
+	})
+}
+
+// Alias stands for the digest of a private program. It confirms no guess without the publisher's signature, which only
+// the volunteers that run the program get.
+func (v *Version) Alias() task.Digest {
+	return task.Sum(slices.Concat([]byte("sheaf program 1\n"), v.Program[:], v.Signature))
+}
+
+// announcedFor returns the digest that stands for the program in a job's entries of the public log.
+func (v *Version) announcedFor(spec *task.JobSpec) task.Digest {
+	if v.Concealed && spec.Private != nil {
+		return v.Alias()
+	}
+	return v.Program
 }
 
 // concealRelease replaces the digests in a private job's announcement. The root of a level is still that of its chunks, so

@@ -179,6 +179,9 @@ type Version struct {
 
 	Archived bool `msgpack:"A,omitempty" since:"4"` // an archived job ran it
 	Private  bool `msgpack:"P,omitempty" since:"4"` // only private jobs have used it, so its program is not a public blob
+
+	Concealed bool   `msgpack:"C,omitempty" since:"5"` // the public log has its Alias in the entries about private jobs
+	Size      uint64 `msgpack:"z,omitempty" since:"5"` // of a concealed program, for announcing it later
 }
 
 // JobState is how far a job is.

@@ -328,13 +328,15 @@ func (s *Registry) publish(c *Publish) Answer {
 		app = pages.Append(&s.apps, App{Project: project, Name: c.App})
 		s.appOf[appKey] = app
 	}
-	s.versionOf[versionKey] = pages.Append(&s.versions, Version{
-		App: app, Program: c.Program, Meter: c.Meter, Signature: c.Signature, Published: s.cluster.Now, Private: c.Private,
-	})
+	v := Version{App: app, Program: c.Program, Meter: c.Meter, Signature: c.Signature, Published: s.cluster.Now, Private: c.Private}
+	if c.Private && s.cluster.Version >= 5 {
+		v.Concealed, v.Size = true, c.Size
+		s.announce(&v, v.Alias(), 0)
+	} else {
+		s.announce(&v, v.Program, c.Size)
+	}
+	s.versionOf[versionKey] = pages.Append(&s.versions, v)
 	s.cluster.HasPrivate = s.cluster.HasPrivate || c.Private
-	s.log.add(&protocol.AnnouncedVersion{
-		Project: c.Project, App: c.App, Program: c.Program, Size: c.Size, Meter: c.Meter, Native: task.PlatformOf(c.Meter).String(),
-	})
 	return Answer{}
 }
 

@@ -37,10 +37,13 @@ func (s *Shares) agree(j *Job, spec *task.JobSpec, c *SubmitJob) Terms {
 	if c.Within > 0 {
 		terms.Due = s.cluster.Now + c.Within
 	}
+	if spec.Private == nil { // the log must have the programs before the agreement that names them
+		s.registry.makePublic(j.Map, j.Reduce, j.Examiner)
+	}
 	counted := protocol.Counted(spec)
 	where := cmp.Or(spec.Regions, &task.Regions{})
 	s.log.add(&protocol.AnnouncedAgreement{
-		Job: j.ID, Project: s.registry.projects.At(j.Project).Name, Class: terms.Class, Programs: s.work.programsOf(j), Policy: terms.Policy, Prices: terms.Prices,
+		Job: j.ID, Project: s.registry.projects.At(j.Project).Name, Class: terms.Class, Programs: s.work.programsOf(j, spec), Policy: terms.Policy, Prices: terms.Prices,
 		Tasks: spec.Count(0), Memory: counted.Memory, Inputs: counted.Inputs, Reads: counted.Reads,
 		Replicate: spec.Check.Replicate, Bound: spec.Check.Bound, Require: where.Require, Prefer: where.Prefer, Due: terms.Due, Wait: terms.Wait,
 		TrustedSites: spec.Check.TrustedSites,

@@ -81,10 +81,10 @@ func (s *State) ProjectByName(name string) (task.ProjectID, bool) {
 // Projects yields the projects in the order of creation.
 func (s *State) Projects() iter.Seq2[task.ProjectID, *Project] { return s.Registry.projects.From(1) }
 
-// Published reports whether a project has a program with a meter.
+// Published reports whether a project has a public program with a meter.
 func (s *State) Published(project task.ProjectID, program task.Digest, meter uint16) bool {
-	_, ok := s.Registry.versionOf[versionKey{project, program, meter}]
-	return ok
+	id, ok := s.Registry.versionOf[versionKey{project, program, meter}]
+	return ok && !s.Registry.versions.At(id).Private
 }
 
 // ProgramVersion is an app version with the app it belongs to.

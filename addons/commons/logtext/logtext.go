@@ -44,6 +44,9 @@ func Entry(e protocol.LogEntry) string {
 		if w.Native != "" {
 			kind = "native for " + w.Native
 		}
+		if w.Size == 0 {
+			return fmt.Sprintf("app %s of project %s has a private program, known as %s: %s", w.App, w.Project, w.Program, kind)
+		}
 		return fmt.Sprintf("app %s of project %s has the program %s: %s, %s", w.App, w.Project, w.Program, kind, quantity.BytesText(w.Size))
 	case *protocol.AnnouncedVouch:
 		return fmt.Sprintf("account %s is vouched for by %s", identity.Name(w.Account), identity.Name(w.By))

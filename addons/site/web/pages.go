@@ -123,7 +123,7 @@ func (p ProjectPage) NativeSystems() string {
 // Program is one build of an app.
 type Program struct {
 	App       string
-	Digest    task.Digest
+	Digest    task.Digest // zero if it is private
 	Published task.Millis
 	System    string // that it runs on; "": any, in the sandbox for WebAssembly
 }
