@@ -28,6 +28,7 @@ type benchClusterCommand struct {
 	Regions    int     `help:"Number of countries to spread the hosts evenly across; 0: hosts report no country." default:"0" group:"Special measurements:" rare:""`
 	Load       float64 `help:"Load as a fraction of the cluster's capacity. Below 1, a calibration run of the same length finds the capacity, and latency is then measured at a steady rate." default:"1.0"`
 	OutputSize int64   `help:"Size of each task's output, such as 100kB. Outputs over 64KiB are uploaded." default:"64" placeholder:"SIZE" type:"bytes"`
+	Private    bool    `help:"Measure private jobs instead of public ones." group:"Special measurements:" rare:""`
 	UploadTo   string  `help:"Where hosts upload: to any coordinator, or only to the leader." enum:"any,leader" default:"any" group:"Special measurements:" rare:""`
 	Freeze     bool    `help:"Make one follower's disk hang while measuring, then check that the follower catches up. Needs root." group:"Special measurements:" rare:""`
 	Program    string  `help:"Run the coordinators with the given sheaf binary, to compare builds. Default: the running binary." type:"existingfile" placeholder:"FILE" group:"Special measurements:" rare:""`
@@ -115,7 +116,7 @@ func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 	}
 	defer done()
 	b.projects, b.regions, b.tasks = c.Projects, c.Regions, tasksOf(c.Projects, c.OutputSize, c.lasts())
-	b.outputSize, b.uploadToLeader = int(c.OutputSize), c.UploadTo == "leader"
+	b.outputSize, b.uploadToLeader, b.private = int(c.OutputSize), c.UploadTo == "leader", c.Private
 	b.Binary = cmp.Or(c.Program, b.Binary)
 	b.Say("Checking this machine for CPU stalls for %s", quantity.DurationText(stopsFor))
 	stops := system.StopsWithin(stopsFor)

@@ -131,6 +131,6 @@ func (b *LoadedCluster) plan(ctx context.Context, tasks uint64) (*publisher.Plan
 	if err != nil {
 		return nil, err
 	}
-	file.Public = true // the benchmarks watch it without a key
+	file.Public = !b.private // the benchmarks watch it without a key
 	return file.Plan(ctx)
 }

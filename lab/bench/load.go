@@ -54,6 +54,7 @@ type LoadedCluster struct {
 	tasks             uint64 // of each job
 	outputSize        int    // of each task, in bytes
 	uploadToLeader    bool
+	private           bool // the jobs are, until Settle publishes them
 
 	NodeFlags []string // further flags for each coordinator
 
@@ -205,6 +206,9 @@ func (b *LoadedCluster) Settle(ctx context.Context) error {
 			b.problem("%d tasks of job %s have all their results, but some were not released: %v", tasks, id, err)
 		}
 	}
+	if err := b.each(ctx, b.publish); err != nil {
+		return err
+	}
 	if err := b.audit(tasks); err != nil {
 		return err
 	}
@@ -222,6 +226,14 @@ func (b *LoadedCluster) Settle(ctx context.Context) error {
 		b.problem("R3: the coordinators' states differ (%v)", err)
 	}
 	return nil
+}
+
+// publish lets everyone read a project's job.
+func (b *LoadedCluster) publish(ctx context.Context, p *account.Account, k int) (err error) {
+	if b.private {
+		_, err = p.Call(ctx, protocol.PurposeShare, protocol.Share{Job: b.Jobs[k], Publish: true})
+	}
+	return err
 }
 
 // audit compares what the hosts were told with what the cluster has: so many tasks of each job.

@@ -27,7 +27,7 @@ func TestEncodesAsTheProtocolDoes(t *testing.T) {
 	} {
 		e := newEncoder(facts(""), "", func(task.Digest) int { return c.size })
 		report, hold := attempts(c.report), attempts(c.hold)
-		x := protocol.Exchange{Want: uint16(c.want), AllowAll: true, Facts: facts("")}
+		x := protocol.Exchange{Want: uint16(c.want), AllowAll: true, Facts: facts(""), Private: true}
 		for i, a := range report {
 			out := AppendAnswer(nil, a.sum, c.size)
 			r := protocol.Report{Attempt: a.id, Task: a.sum, Work: answerWork, Outputs: e.sizes.list(a.sum).Encode(), Inline: [][]byte{out}, Nonce: nonce(a.sum)}
@@ -157,7 +157,7 @@ func FuzzReply(f *testing.F) {
 
 func TestEncodesOneAllowedProject(t *testing.T) {
 	got := newEncoder(facts(""), "steady", nil).exchange(nil, nil, nil, 1)
-	if want := wire.Marshal(&protocol.Exchange{Want: 1, Allow: []string{"steady"}, Facts: facts("")}); !bytes.Equal(got, want) {
+	if want := wire.Marshal(&protocol.Exchange{Want: 1, Allow: []string{"steady"}, Facts: facts(""), Private: true}); !bytes.Equal(got, want) {
 		t.Errorf("got %x, want %x", got, want)
 	}
 }

@@ -41,7 +41,7 @@ func newEncoder(facts protocol.HostFacts, project string, sizes sizes) *encoder 
 // exchange appends a protocol.Exchange that reports the one list, holds the
 // other, and wants some more.
 func (e *encoder) exchange(b []byte, report, hold []attempt, want int) []byte {
-	fields := 3 // want, allow, facts
+	fields := 4 // want, allow, facts, private
 	if len(report) > 0 {
 		fields++
 	}
@@ -63,7 +63,7 @@ func (e *encoder) exchange(b []byte, report, hold []attempt, want int) []byte {
 	}
 	b = appendUint(append(b, 0xa1, 'w'), uint64(want))
 	b = append(append(b, e.allow...), 0xa1, 'f')
-	return append(b, e.facts...)
+	return append(append(b, e.facts...), 0xa1, 'S', 0xc3)
 }
 
 // report appends a protocol.Report with a result.
