@@ -159,7 +159,7 @@ func (r *traffic) RoundTrip(q *http.Request) (*http.Response, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case res.StatusCode/100 != 2:
+	case res.StatusCode/100 != 2, q.URL.Path == protocol.PathHolds:
 	case q.Method == http.MethodPut && q.Header.Get(protocol.HeaderOffset) != protocol.OffsetUnknown:
 		r.uploads[q.URL.Path]++
 	case q.Method == http.MethodGet && strings.HasPrefix(q.URL.Path, protocol.PathBlobs):
