@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
@@ -79,9 +78,12 @@ func UserStore() *Store {
 // Add fetches a model, and adds it to those of a job. hints are the strings in the job's script and arguments, which may
 // name some of the model's files.
 func (s *Store) Add(ctx context.Context, to *software.Models, ref Ref, hints []string) error {
-	rev, err := s.fetch(ctx, ref, func(all []file) ([]file, error) { return needed(all, ref.File, hints) })
+	rev, err := s.fetch(ctx, ref, func(all revision) ([]file, error) { return needed(all.Files, ref.File, hints) })
 	if err != nil {
 		return err
+	}
+	if rev.partial && ref.File == "" && !hasWeights(rev.Files) {
+		return errors.New("HF_HUB_OFFLINE is set, and the cache lacks some or all of its weights; unset that variable, or end the name with :FILE")
 	}
 	for _, f := range rev.Files {
 		name := rev.path(ref, f)
@@ -89,7 +91,7 @@ func (s *Store) Add(ctx context.Context, to *software.Models, ref Ref, hints []s
 	}
 	// Tasks get this commit whether they ask for the default, for the job's revision, or by a short hash, as pipelines do.
 	pointer := filepath.Join(s.Work, rev.Commit)
-	if userdir.Touch(pointer); !fsutil.Exists(pointer) {
+	if !fsutil.Exists(pointer) {
 		err = fsutil.Save(pointer, []byte(rev.Commit), 0o600)
 	}
 	for _, name := range slices.Compact([]string{"main", ref.Revision, rev.Commit[:7]}) {
@@ -101,14 +103,14 @@ func (s *Store) Add(ctx context.Context, to *software.Models, ref Ref, hints []s
 }
 
 // fetch makes sure that the cache has the chosen files of a model, and returns a revision that lists only those.
-func (s *Store) fetch(ctx context.Context, ref Ref, choose func([]file) ([]file, error)) (rev revision, err error) {
-	if err := os.MkdirAll(s.Work, 0o700); err != nil {
-		return rev, err
+func (s *Store) fetch(ctx context.Context, ref Ref, choose func(revision) ([]file, error)) (revision, error) {
+	memo := filepath.Join(s.Work, fmt.Sprintf("1-%s.json", task.Sum(fmt.Append(nil, s.Endpoint, " ", ref.Name, "@", ref.Revision))))
+	all, err := s.revision(ctx, ref, memo)
+	if err := cmp.Or(err, os.MkdirAll(s.Work, 0o700)); err != nil {
+		return all, err
 	}
-	if rev, err = s.revision(ctx, ref); err != nil {
-		return rev, err
-	}
-	rev.Files, err = choose(rev.Files)
+	rev := all
+	rev.Files, err = choose(all)
 	for _, f := range rev.Files {
 		local := filepath.Join(s.Cache, rev.path(ref, f))
 		if info, err := os.Stat(local); err != nil || info.Size() != f.Size {
@@ -117,7 +119,11 @@ func (s *Store) fetch(ctx context.Context, ref Ref, choose func([]file) ([]file,
 			}
 		}
 	}
-	return rev, err
+	if err != nil || !rev.fresh {
+		return rev, err
+	}
+	text, err := json.Marshal(all) // only now, so that a failed upgrade changes nothing
+	return rev, cmp.Or(err, fsutil.Save(memo, text, 0o600))
 }
 
 // revision is one commit of a model.
@@ -125,6 +131,9 @@ type revision struct {
 	Commit  string
 	Private string // see software.Package
 	Files   []file
+
+	partial bool // it lists only the files that a cache happens to have
+	fresh   bool // the hub has just sent it
 }
 
 // path returns a file's place in a cache.
@@ -136,30 +145,22 @@ func (r *revision) pin(ref Ref) software.Package {
 	return software.Package{Name: ref.Name, Version: r.Commit[:7], Private: r.Private}
 }
 
-const rememberFor = 90 * 24 * time.Hour
-
-// revision keeps to the commit of earlier runs, so that a repeated job is the same job.
-func (s *Store) revision(ctx context.Context, ref Ref) (rev revision, err error) {
-	memo := filepath.Join(s.Work, fmt.Sprintf("1-%s.json", task.Sum(fmt.Append(nil, s.Endpoint, " ", ref.Name, "@", ref.Revision))))
+// revision keeps to the commit of earlier runs, which the memo has, so that a repeated job is the same job. The cache never
+// stands in for a hub that has failed, because it may lack the weights that would have been chosen.
+func (s *Store) revision(ctx context.Context, ref Ref, memo string) (rev revision, _ error) {
 	if text, _ := fsutil.ReadRegular(memo, maxListing); !s.Upgrade && json.Unmarshal(text, &rev) == nil && rev.check() == nil {
-		userdir.Touch(memo)
 		return rev, nil
 	}
-	if rev, err = s.ask(ctx, ref); err != nil {
-		if cached, ok := s.cached(ref); ok && !s.Upgrade && ctx.Err() == nil {
-			return cached, nil
-		}
-		return rev, err
+	if cached, ok := s.cached(ref); ok && s.Offline && !s.Upgrade {
+		return cached, nil
 	}
-	userdir.Prune(s.Work, "*", 0, rememberFor)
-	text, err := json.Marshal(rev)
-	return rev, cmp.Or(err, fsutil.Save(memo, text, 0o600))
+	return s.ask(ctx, ref)
 }
 
 // cached returns what the cache has of a model.
 func (s *Store) cached(ref Ref) (rev revision, ok bool) {
 	commit, _ := fsutil.ReadRegular(filepath.Join(s.Cache, ref.folder(), "refs", ref.Revision), 100) // or else it is a commit
-	rev = revision{Commit: cmp.Or(strings.TrimSpace(string(commit)), ref.Revision), Private: "your cache, since the hub did not confirm that it is public"}
+	rev = revision{partial: true, Commit: cmp.Or(strings.TrimSpace(string(commit)), ref.Revision), Private: "your cache, since the hub did not confirm that it is public"}
 	snapshot := os.DirFS(filepath.Join(s.Cache, ref.folder(), "snapshots", rev.Commit))
 	err := fs.WalkDir(snapshot, ".", func(name string, _ fs.DirEntry, err error) error {
 		if info, missing := fs.Stat(snapshot, name); missing == nil && info.Mode().IsRegular() {
@@ -174,7 +175,7 @@ var commitSyntax = lazyregexp.New(`^[0-9a-f]{40}$`)
 
 // check makes sure that the commit and the names are safe to use in paths.
 func (r *revision) check() error {
-	if !commitSyntax.MatchString(r.Commit) || slices.ContainsFunc(r.Files, func(f file) bool { return !filepath.IsLocal(f.Name) || f.Size < 0 }) {
+	if !commitSyntax.MatchString(r.Commit) || len(r.Files) == 0 || slices.ContainsFunc(r.Files, func(f file) bool { return !filepath.IsLocal(f.Name) || f.Size < 0 }) {
 		return errors.New("the hub's list of files is not valid")
 	}
 	return nil

@@ -33,6 +33,7 @@ func TestOnlyNeededFilesAreChosen(t *testing.T) {
 		{"README.md tiny-Q8_0.gguf", "", "", "tiny-Q8_0.gguf"},
 		{"tiny-Q4_0.gguf tiny-Q8_0.gguf", "", "", "with :FILE"},
 		{"tokenizer.json", "", "", "tokenizer.json"},
+		{"model.safetensors model_head.pkl checkpoint-5/model.safetensors checkpoint-5/config.json", "", "", "model.safetensors model_head.pkl"},
 	} {
 		var files []file
 		for name := range strings.FieldsSeq(k.files) {
@@ -99,6 +100,10 @@ func TestARevisionIsFetchedOnceAndKept(t *testing.T) {
 	if want("model.safetensors=a"); h.requests > 0 {
 		t.Errorf("a second run made %d requests", h.requests)
 	}
+	s.Upgrade, h.damage = true, "x"
+	want("does not match")
+	s.Upgrade, h.damage = false, ""
+	want("model.safetensors=a")
 	s.Upgrade = true
 	want("model.safetensors=b main=b")
 }
@@ -107,7 +112,7 @@ func TestOnlyAnOpenModelIsPublic(t *testing.T) {
 	for flags, public := range map[string]bool{
 		`"private": false, "gated": false`: true, `"private": true, "gated": false`: false, `"private": false, "gated": "auto"`: false, `"private": false`: false,
 	} {
-		rev, err := decodeRevision(fmt.Appendf(nil, `{"sha": "%040d", %s}`, 0, flags))
+		rev, err := decodeRevision(fmt.Appendf(nil, `{"sha": "%040d", "siblings": [{"rfilename": "config.json"}], %s}`, 0, flags))
 		if err != nil || (rev.Private == "") != public {
 			t.Errorf("%s: got %+v, %v", flags, rev, err)
 		}
@@ -143,12 +148,17 @@ func TestOneGGUFFileIsChosen(t *testing.T) {
 		{"a-Q4_0.gguf a-Q5_0.gguf", "", "one of a-Q4_0.gguf"},
 		{"a-Q8_0.gguf", "Q4", "one of a-Q8_0.gguf"},
 		{"model.safetensors", "", "no GGUF file"},
+		{"a-Q6_K.gguf a-Q6_K_L.gguf", "Q6_K", "a-Q6_K.gguf"},
+		{"a-BF16.gguf a-Q8_0.gguf", "F16", "one of a-BF16.gguf"},
+		{"mtp-a-Q8_0.gguf a-Q4_K_M.gguf", "", "a-Q4_K_M.gguf"},
+		{"mtp-a-Q8_0.gguf a-Q4_K_M.gguf a-Q8_0.gguf", "", "a-Q8_0.gguf"},
+		{"a-Q8_0.gguf b-Q8_0.gguf a-Q4_K_M.gguf", "", "one of a-Q8_0.gguf"},
 	} {
 		var files []file
 		for name := range strings.FieldsSeq(k.files) {
 			files = append(files, file{Name: name, Size: int64(strings.Count(name, "large")) << 31})
 		}
-		got, err := chooseGGUF(files, k.pattern)
+		got, err := chooseGGUF(revision{Files: files}, k.pattern)
 		if err == nil && (len(got) != 1 || got[0].Name != k.want) || err != nil && !strings.Contains(err.Error(), k.want) {
 			t.Errorf("%q among %s: got %v, %v; want %q", k.pattern, k.files, got, err, k.want)
 		}

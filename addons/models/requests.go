@@ -11,9 +11,11 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
@@ -39,7 +41,7 @@ func (s *Store) GGUF(ctx context.Context, dir, name string) (found software.Mode
 	case err != nil || ref.File == "" && isGGUF(name):
 		err = errors.New("there is no such file, and it is not the name of a repository, such as OWNER/NAME")
 	default:
-		rev, err := s.fetch(ctx, ref, func(all []file) ([]file, error) { return chooseGGUF(all, ref.File) })
+		rev, err := s.fetch(ctx, ref, func(all revision) ([]file, error) { return chooseGGUF(all, ref.File) })
 		if err != nil {
 			return found, err
 		}
@@ -59,36 +61,43 @@ func checkSize(size int64) error {
 	return nil
 }
 
-// chooseGGUF returns the one file whose name matches or contains the pattern. Without a pattern, it prefers the fastest weights.
-func chooseGGUF(all []file, pattern string) ([]file, error) {
+// companion matches the files that only help a model: projectors for pictures, draft heads and calibration data.
+var companion = lazyregexp.New(`mmproj|imatrix|(mtp|dflash|dspark|eagle3)-`)
+
+// chooseGGUF returns the one file whose name matches the pattern, or has it as a whole word. Without a pattern, it prefers
+// the fastest weights, and takes others only if it knows that the repository has none of those that fit.
+func chooseGGUF(rev revision, pattern string) ([]file, error) {
 	var names []string
-	for _, f := range all {
-		if isGGUF(f.Name) && !strings.Contains(f.Name, "mmproj") { // those are for pictures
+	for _, f := range rev.Files {
+		if isGGUF(f.Name) && (f.Name == pattern || !companion.MatchString(path.Base(f.Name))) {
 			names = append(names, f.Name)
 		}
 	}
-	if names == nil {
+	wanted := []string{cmp.Or(pattern, "Q8_0")}
+	switch {
+	case names == nil:
 		return nil, errors.New("the repository has no GGUF file; name one that does, or convert the model with llama.cpp's convert_hf_to_gguf.py")
-	}
-	wanted := []string{pattern}
-	if slices.Contains(names, pattern) { // it may be a part of another name
+	case slices.Contains(names, pattern): // it may be a part of another name
 		names = []string{pattern}
-	} else if pattern == "" {
-		wanted = []string{"Q8_0", "Q4_K_M", ""}
+	case pattern == "" && !rev.partial:
+		wanted = append(wanted, "Q4_K_M", "")
 	}
 	var tooLarge error
-	for _, part := range wanted {
-		chosen := slices.DeleteFunc(slices.Clone(all), func(f file) bool {
-			matches, _ := path.Match(part, f.Name)
-			return !slices.Contains(names, f.Name) || !matches && !strings.Contains(strings.ToUpper(f.Name), strings.ToUpper(part))
+	for _, word := range wanted {
+		chosen := slices.DeleteFunc(slices.Clone(rev.Files), func(f file) bool {
+			matches, _ := path.Match(word, f.Name)
+			hasWord, _ := regexp.MatchString(`(?i)(^|[-._/])`+regexp.QuoteMeta(word)+`([-./]|$)`, f.Name)
+			return !slices.Contains(names, f.Name) || !matches && !hasWord && word != ""
 		})
-		if len(chosen) == 1 {
+		if len(chosen) > 1 {
+			break
+		} else if len(chosen) == 1 {
 			if tooLarge = checkSize(chosen[0].Size); tooLarge == nil {
 				return chosen, nil
 			}
 		}
 	}
-	return nil, cmp.Or(tooLarge, fmt.Errorf("end the name with :FILE, where FILE is one of %s", quantity.List(names, 8)))
+	return nil, cmp.Or(tooLarge, fmt.Errorf("end the name with :FILE, where FILE is one of %s", quantity.List(names, 40)))
 }
 
 // CheckRequests refuses requests that share a custom_id. Other mistakes are left to the tasks, which answer with an error line.

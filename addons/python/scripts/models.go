@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -68,6 +69,9 @@ func (j *Job) fetchForRequests(ctx context.Context) (fetched software.Models, er
 	}
 	if fetched, err = j.store().GGUF(ctx, j.Dir, j.Models[0]); err != nil {
 		return fetched, cmp.Or(ctx.Err(), j.Fail("models", "%s: %w", software.Clip(j.Models[0]), err))
+	}
+	if fetched.Pinned != nil {
+		j.Say("The model is %s, from %s at revision %s", filepath.Base(fetched.Inputs[0].File), fetched.Pinned[0].Name, fetched.Pinned[0].Version)
 	}
 	fetched.Engine, fetched.CheckRequests = runtime, models.CheckRequests
 	return fetched, nil
