@@ -1,16 +1,17 @@
 package publisher
 
 import (
-	"bytes"
+	"bufio"
 	"cmp"
 	"context"
 	"io"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -20,13 +21,13 @@ import (
 // llamaApp names that runtime in a project.
 const llamaApp = "llama"
 
-// requestsPath is where a task finds its requests, so that the results do not depend on the file's name.
-const requestsPath = "requests.jsonl"
-
-// AnswersRequests reports whether a job's tasks answer a file of requests with a model.
-func AnswersRequests(s *task.JobSpec) bool {
-	isModel := func(in task.Input) bool { return strings.HasSuffix(in.Path, ".gguf") }
-	return s.Split.Kind == task.SplitLines && s.Split.Lines.Path == requestsPath && len(s.Args) == 0 && slices.ContainsFunc(s.Inputs, isModel)
+// FailedRequests returns an error with CodeTasksFailed if some requests to a model got an error instead of an answer.
+// Their tasks still succeed, so that the other answers are gathered and reduced.
+func FailedRequests(t table.Table) error {
+	if n := t.Refused(); n > 0 {
+		return CodeTasksFailed.Errorf("%s failed; the error of each is in answers.jsonl", terminal.Plural(n, "request"))
+	}
+	return nil
 }
 
 // requests returns the split of such a job.
@@ -37,7 +38,7 @@ func (r *yamlReader) requests(k map[string]*yaml.Node, f *JobFile) SplitFile {
 	} else if k["split"] != nil && k["split"].Value != f.Program {
 		r.Fail(k["split"], "split: the tasks come from the requests in %s, and from nothing else", clip(f.Program))
 	}
-	split.Lines.Path = requestsPath
+	split.Lines.Path = table.RequestsPath
 	return split
 }
 
@@ -47,7 +48,30 @@ const (
 	memoryStep  = 64 << 20
 )
 
-const checkedBytes = 256 << 10 // of the first requests, which the runtime checks without answering them
+// How many bytes of the first requests the runtime checks, without answering them.
+const (
+	checkedBytes  = 256 << 10
+	searchedBytes = 32 << 20 // for a good request, if those have none
+)
+
+const noGoodRequest = "every request would fail" // the start of the runtime's message
+
+// tryRequests has the runtime check the lines that start within size bytes. It also returns the runtime's message.
+func (pl *planner) tryRequests(ctx context.Context, p *Plan, lines *list, size int64) (_ Trial, said string, _ error) {
+	body := bufio.NewReader(lines.body(ctx))
+	first, err := io.ReadAll(io.LimitReader(body, size))
+	if err != nil {
+		return Trial{}, "", err
+	}
+	rest, _ := body.ReadBytes('\n') // the last line may lack its end
+	roomy := *p
+	roomy.Spec.Limits.Memory, roomy.Spec.Args = task.MaxMemory, []string{"--check"}
+	loaded, err := pl.trySample(ctx, &roomy, func(trial *Plan, _ uint64) (task.Input, error) {
+		return trial.memoryInput(pl.Split.Lines.Path, append(first, rest...)), nil
+	}, 0)
+	_, said, _ = strings.Cut(strings.TrimSpace(loaded.Diagnostic), "llama.wasm: ")
+	return loaded, said, err
+}
 
 // checkRequests refuses what no task could answer, warns of bad requests, and sets the default memory limit. To learn all that, it
 // loads the model.
@@ -58,22 +82,19 @@ func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) erro
 	if tell := pl.Environments.Progress; tell != nil {
 		tell("Loading the model", 0, 0)
 	}
-	first, err := io.ReadAll(io.LimitReader(lines.body(ctx), checkedBytes))
-	if err != nil {
-		return err
+	loaded, said, err := pl.tryRequests(ctx, p, lines, checkedBytes)
+	if strings.HasPrefix(said, noGoodRequest) && lines.size() > checkedBytes {
+		loaded, said, err = pl.tryRequests(ctx, p, lines, searchedBytes)
 	}
-	roomy := *p
-	roomy.Spec.Limits.Memory, roomy.Spec.Args = task.MaxMemory, []string{"--check"}
-	loaded, err := pl.trySample(ctx, &roomy, func(trial *Plan, _ uint64) (task.Input, error) {
-		return trial.memoryInput(pl.Split.Lines.Path, first[:bytes.LastIndexByte(first, '\n')+1]), nil
-	}, 0)
-	if _, warning, ok := strings.Cut(loaded.Diagnostic, "llama.wasm: "); ok && !loaded.Lost {
-		p.Warnings = append(p.Warnings, strings.TrimSpace(warning))
+	if said != "" && !loaded.Lost {
+		p.Warnings = append(p.Warnings, said)
 	}
 	switch limit := &p.Spec.Limits.Memory; {
 	case err != nil:
 		return err
 	case loaded.Lost && loaded.Memory == 0: // the trial did not run, which says nothing about the model
+	case strings.HasPrefix(said, noGoodRequest):
+		return pl.fail("program", "%s: %s", clip(pl.whole.name), terminal.Printable(said))
 	case loaded.Lost:
 		return pl.fail("models", "%s cannot be used:\n%s", clip(pl.Models[0]), cmp.Or(strings.TrimSpace(loaded.Diagnostic), "loading it exceeded one of the job's limits"))
 	case pl.limitIsDefault("limits", "memory") && pl.ChosenLimits.Memory == 0:

@@ -233,7 +233,11 @@ func (p *Printer) summary(t table.Table, name, state string) string {
 	} else if t.Packed() {
 		rows = "Calls"
 	}
-	return fmt.Sprintf("%s is %s. %s: %s.", cmp.Or(terminal.Printable(name), "The job"), state, rows, cmp.Or(strings.Join(parts, ", "), "none"))
+	text := fmt.Sprintf("%s is %s. %s: %s.", cmp.Or(terminal.Printable(name), "The job"), state, rows, cmp.Or(strings.Join(parts, ", "), "none"))
+	if n := t.Refused(); n > 0 {
+		text += fmt.Sprintf(" Failed requests: %d.", n)
+	}
+	return text
 }
 
 // show prints a table. On a terminal, a long table is cut to its first and last results.

@@ -78,7 +78,7 @@ type clientCommand = desktop.Command[batch.Command]
 
 const description = `Volunteers' computers work for science. They compare their results, and a random sample can certify a job.
 
-Exit codes: 0 success; 1 failure; 2 usage error; 3 a check found a problem; 4 cluster unreachable or without a leader; 5 some of the job's tasks exited with an error; 6 your results are not checked; 130 interrupted.`
+Exit codes: 0 success; 1 failure; 2 usage error; 3 a check found a problem; 4 cluster unreachable or without a leader; 5 some of the job's tasks or requests failed; 6 your results are not checked; 130 interrupted.`
 
 func main() {
 	local.Init()

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -97,10 +98,13 @@ func (c *Client) poll(ctx context.Context, id task.JobID, check func() (more boo
 func (c *Client) Outcome(ctx context.Context, j protocol.JobView) error {
 	err := publisher.StatusOf(j).Err()
 	if publisher.CodeOf(err) == publisher.CodeTasksFailed && c.failuresCorrected(ctx, j) {
-		return nil
+		err = nil
 	}
 	if publisher.CodeOf(err) == publisher.CodeTasksFailed {
 		return fmt.Errorf("%w; see them with: sheaf job show %s --server %s", err, j.Job, c.account.Servers())
+	}
+	if err == nil {
+		err = c.FailedRequests(ctx, j)
 	}
 	if err != nil || j.Chain == nil {
 		return err
@@ -123,6 +127,33 @@ func (c *Client) Outcome(ctx context.Context, j protocol.JobView) error {
 		}
 	}
 	return nil
+}
+
+// FailedRequests applies publisher.FailedRequests to a job that is done, or to the latest job of each step of a chain.
+func (c *Client) FailedRequests(ctx context.Context, j protocol.JobView) error {
+	if !publisher.Done.Is(j.State) || j.Forgotten() || j.Withheld() {
+		return nil
+	}
+	if j.Chain == nil {
+		return c.failedRequests(ctx, j.Job)
+	}
+	for _, step := range j.Chain.Steps {
+		if n := len(step.Rounds); n > 0 {
+			if err := c.failedRequests(ctx, step.Rounds[n-1].Job); err != nil {
+				return fmt.Errorf("%s: %w", step.Name, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (c *Client) failedRequests(ctx context.Context, id task.JobID) error {
+	spec, err := c.Spec(ctx, id)
+	if err != nil || !table.AnswersRequests(spec) {
+		return err
+	}
+	t, err := c.readSweep(ctx, id, TableOptions{Status: func(protocol.JobView) {}})
+	return cmp.Or(err, publisher.FailedRequests(t.Table))
 }
 
 // failuresCorrected reports whether errata have made up for all of a job's failed tasks, which its view still counts.

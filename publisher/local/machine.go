@@ -146,7 +146,7 @@ func (m *Machine) Watch(ctx context.Context, id task.JobID, progress func(publis
 		if status.State != publisher.Running {
 			<-r.ended // the job is being retired
 			status.Statement = protocol.Statement{State: protocol.SampleLocal, Tasks: status.Total}
-			return status, cmp.Or(r.err, status.Err())
+			return status, cmp.Or(r.err, status.Err(), r.FailedRequests(ctx))
 		}
 		select {
 		case <-ctx.Done():

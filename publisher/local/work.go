@@ -18,6 +18,8 @@ type Work interface {
 	Status() publisher.Status
 	Table(context.Context, table.Reader) (table.Table, error)
 	Save(ctx context.Context, dir string) error
+	// FailedRequests is publisher.FailedRequests for the results of Run.
+	FailedRequests(context.Context) error
 	// Close ends all reading of results. With keep, they stay in the user's cache directory for a later run.
 	Close(keep bool) error
 

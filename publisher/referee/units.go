@@ -13,7 +13,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
@@ -91,7 +90,7 @@ func unitOf(spec *task.JobSpec, level uint8) string {
 	switch {
 	case spec.Packed():
 		return unitCall
-	case level == 0 && publisher.AnswersRequests(spec) && spec.Reduce == nil && spec.Prove == nil && spec.Compare == nil:
+	case level == 0 && table.AnswersRequests(spec) && spec.Reduce == nil && spec.Prove == nil && spec.Compare == nil:
 		return unitRequest
 	}
 	return ""

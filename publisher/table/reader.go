@@ -3,6 +3,7 @@ package table
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"iter"
@@ -62,6 +63,11 @@ func (r Reader) Read(row *Row, result Result) error {
 	if r.Stdout {
 		row.Stdout = new(string(stdout.kept))
 	}
+	var counts struct{ Refused uint32 }
+	if row.Spec != nil && AnswersRequests(row.Spec) {
+		_ = json.Unmarshal(stdout.kept, &counts) // a task that has failed prints none
+	}
+	row.Refused = counts.Refused
 	text := stdout.text()
 	if stdout.torn {
 		_, text, _ = strings.Cut(text, "\n")

@@ -61,6 +61,7 @@ type Row struct {
 	Skipped int      // printed lines that are in neither
 	Stdout  *string  // with Reader.Stdout
 	Stderr  string   // its end, of a failed task
+	Refused uint32   // its requests to a model that got an error instead of an answer
 }
 
 // Problem says in one line why a task failed; "" for any other.
@@ -110,7 +111,8 @@ func (r Row) MarshalJSON() ([]byte, error) {
 		Skipped    int           `json:"skipped_lines,omitempty"`
 		Stdout     *string       `json:"stdout,omitempty"`
 		Stderr     string        `json:"stderr,omitempty"`
-	}{r.Index, r.Job, r.Task, r.Parameters, r.State.String(), exit, ended, limit, r.Lost, r.Values, r.Lines, r.Skipped, r.Stdout, r.Stderr})
+		Refused    uint32        `json:"failed_requests,omitempty"`
+	}{r.Index, r.Job, r.Task, r.Parameters, r.State.String(), exit, ended, limit, r.Lost, r.Values, r.Lines, r.Skipped, r.Stdout, r.Stderr, r.Refused})
 }
 
 // Table is the tasks of a job, or of a Sweep, in order.
@@ -128,6 +130,14 @@ func (t Table) Count(s State) (n int) {
 		if t.Rows[i].State == s {
 			n++
 		}
+	}
+	return n
+}
+
+// Refused returns how many requests to a model got an error instead of an answer.
+func (t Table) Refused() (n int) {
+	for i := range t.Rows {
+		n += int(t.Rows[i].Refused)
 	}
 	return n
 }

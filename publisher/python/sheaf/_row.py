@@ -86,6 +86,8 @@ class Row(Mapping[str, Any]):
         self._repeated: dict[str, Any] = {}  # the cells that are hidden because they only repeat a parameter
         self._losses: list[str] = []
         self._classes, self._raised = classes, ""
+        if count := line.get("failed_requests"):
+            self.state, self._ended = "failed", f"{count:,} of its requests got an error, which is in answers.jsonl"
         if self.state == "failed":
             self.stdout, _, self._raised = self.stdout.partition("\n" + _values.RAISED)
         if self.state in ("accepted", "final"):

@@ -93,7 +93,7 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 	report := c.report(j, f)
 	report.Gathered, report.Statement = g.Done, cli.Worded(checked.Statement)
 	c.show(a, s, j, f, report, sweep.Rows != nil)
-	return cmp.Or(g.Show(a.Say), verdict)
+	return cmp.Or(g.Show(a.Say), verdict, s.FailedRequests(a.Context, j))
 }
 
 func (c *fetchCommand) withoutInputs() bool { return c.NoInputs || c.OnlyReduced || c.Out == "" }

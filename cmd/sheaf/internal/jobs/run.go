@@ -48,6 +48,7 @@ type localRun struct {
 	files  bool        // there are output files that the user may still ask for
 	failed bool        // a task of an ordinary job has failed
 
+	refused  error // see publisher.FailedRequests
 	gathered tables.Gatherer
 	warnings local.Warnings
 }
@@ -99,6 +100,7 @@ func (c *runCommand) Run(a *app) error {
 		}
 	case *local.Chain:
 		err = r.chain(work)
+		r.refused = work.FailedRequests(a.Context)
 	}
 	if w := &r.warnings; w.Tasks > 0 {
 		a.Warn("%s wrote warnings; the first is: %s", terminal.Plural(w.Tasks, "successful task"), terminal.Printable(w.First))
@@ -108,7 +110,7 @@ func (c *runCommand) Run(a *app) error {
 	if err == nil && r.failed {
 		return terminal.Told(terminal.ExitTaskErrors)
 	}
-	return err
+	return cmp.Or(err, r.refused)
 }
 
 // chooseGather applies --gather, which overrides the job files and covers a chain's final steps.
@@ -228,6 +230,7 @@ func (c *runCommand) save(ctx context.Context, job *local.Job) error {
 // finishRun prints the table with the job's roots. reduced is zero without a reduction.
 func (r *localRun) finishRun(t table.Table, job *local.Job, root, reduced task.Digest, retries []task.Digest) error {
 	r.Report = tables.Report{Job: job.ID, ResultRoot: root, ReduceRoot: reduced, Reused: &job.Reused, Runtime: publisher.RuntimeOf(&job.Spec)}
+	r.refused = publisher.FailedRequests(t)
 	err := r.Finish(t, job.Spec.Name, string(publisher.Done))
 	if err == nil {
 		if file := r.steps[0]; file.Gather != "" && r.Out != "" {

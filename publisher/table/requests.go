@@ -1,0 +1,17 @@
+package table
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sheafgrid/sheaf/task"
+)
+
+// RequestsPath is where a task finds its requests for a language model, so that the results do not depend on the file's name.
+const RequestsPath = "requests.jsonl"
+
+// AnswersRequests reports whether a job's tasks answer a file of requests with a model.
+func AnswersRequests(s *task.JobSpec) bool {
+	isModel := func(in task.Input) bool { return strings.HasSuffix(in.Path, ".gguf") }
+	return s.Split.Kind == task.SplitLines && s.Split.Lines.Path == RequestsPath && len(s.Args) == 0 && slices.ContainsFunc(s.Inputs, isModel)
+}
