@@ -11,6 +11,7 @@ SHEAF=$(realpath "$(command -v "${SHEAF:-sheaf}")")
 export SHEAF
 LLAMA=$("$here/build.sh")
 export LLAMA
+python3 "$here/testdata/test_tiny.py" -v
 mkdir -- "${1:?usage: $0 DIRECTORY}"
 cd -- "$1"
 built=$(dirname "$LLAMA")

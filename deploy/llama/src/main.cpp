@@ -14,6 +14,7 @@ extern const char *licenses; // see the Makefile
 namespace {
 
 constexpr size_t sequences_at_once = 2048; // whose requests are held in memory
+constexpr size_t checked_bytes = 256 << 10;
 
 void find_files(const std::string &path, const std::string &ending, std::vector<std::string> &found)
 {
@@ -51,30 +52,36 @@ void answer_all()
 			if (!is_blank(line))
 				sequences += std::max<size_t>(1, requests.emplace_back(read_request(model, line)).sequences.size());
 		compute(model, requests);
-		for (const Request &request : requests) {
+		for (Request &request : requests) {
+			check_answer(request);
 			out << write_answer(model, request) << '\n';
+			if (!request.error.empty() && refused == 0)
+				std::fprintf(stderr, "request %.100s: %.500s\n", request.custom_id.dump_safe().c_str(), request.error.c_str());
 			(request.error.empty() ? answered : refused)++;
 		}
 	}
 	if (in.bad() || !out.flush())
 		throw std::runtime_error("the requests cannot be read, or the answers cannot be written");
-	std::printf("{\"answered\": %zu, \"refused\": %zu}\n", answered, refused); // for the job's table
+	std::printf("{\"answered\": %zu, \"refused\": %zu}\n", answered, refused); // for the job's table and exit code
 }
 
-// check_all says whether any request would be refused, and computes nothing.
+// check_all warns if any of the first requests would be refused, and computes nothing. It fails if it finds no good request.
 void check_all()
 {
 	std::ifstream in(only_input(".jsonl", "name the requests with --split"));
 	Model model(only_input(".gguf", "name the model with --model or --input"));
-	size_t read = 0, refused = 0;
+	size_t read = 0, refused = 0, bytes = 0;
 	std::string first;
-	for (std::string line; std::getline(in, line);) {
+	for (std::string line; (bytes < checked_bytes || refused == read) && std::getline(in, line);) {
 		if (is_blank(line))
 			continue;
 		read++;
+		bytes += line.size();
 		if (Request request = read_request(model, line); !request.error.empty() && refused++ == 0)
 			first = "request " + std::to_string(read) + ": " + request.error;
 	}
+	if (refused > 0 && refused == read) // Sheaf knows this message by its first words
+		throw std::runtime_error("every request would fail, such as " + first);
 	if (refused > 0)
 		std::fprintf(stderr, "llama.wasm: %zu of the first %zu requests will get an error instead of an answer, such as %s\n", refused, read, first.c_str());
 }

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <stdexcept>
 
+#include "digest.h"
 #include "jinja/lexer.h"
 #include "jinja/parser.h"
 
@@ -29,6 +30,13 @@ size_t cache_cells(const llama_model *model)
 	return std::clamp<size_t>(cache_bytes / std::max<size_t>(1, per_token), 2048, 16384) / 256 * 256;
 }
 
+// name_of hashes the file itself, so that no setting can make an answer claim other weights.
+std::string name_of(const llama_model *model, const std::string &path)
+{
+	std::string name = setting(model, "general.name");
+	return (name.empty() ? setting(model, "general.architecture") : name) + "@sha256:" + sha256_of(path);
+}
+
 } // namespace
 
 Model::Model(const std::string &path)
@@ -43,6 +51,7 @@ Model::Model(const std::string &path)
 	embeds = pooling == "1" || pooling == "2" || pooling == "3"; // the mean, the first token or the last
 	if (llama_model_is_diffusion(model) || (!embeds && (pooling == "4" || llama_model_has_encoder(model))))
 		throw std::runtime_error("only embedding models and decoders are supported, not rerankers, encoder-decoders or diffusion models");
+	name = name_of(model, path);
 	vocab = llama_model_get_vocab(model);
 	vocabulary = llama_vocab_n_tokens(vocab);
 
@@ -108,6 +117,9 @@ std::string Model::chat_prompt(common_json variables)
 	const char *source = llama_model_chat_template(weights.get(), nullptr);
 	if (source == nullptr)
 		throw std::runtime_error("the model has no chat template; use /v1/completions");
+	if (std::string(source) == "chatml") // upstream knows this one by its name
+		source = "{% for m in messages %}{{ '<|im_start|>' + m.role + '\\n' + m.content + '<|im_end|>\\n' }}{% endfor %}"
+			 "{% if add_generation_prompt %}{{ '<|im_start|>assistant\\n' }}{% endif %}";
 	if (!chat_template)
 		chat_template = jinja::parse_from_tokens(jinja::lexer().tokenize(source));
 	auto special = [&](llama_token token) { return token == LLAMA_TOKEN_NULL ? "" : piece(token, true); };

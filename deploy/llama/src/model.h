@@ -22,6 +22,7 @@ public:
 	// chat_prompt applies the model's template to its variables, which include the messages.
 	std::string chat_prompt(common_json variables);
 
+	std::string name; // NAME@sha256:DIGEST
 	llama_model_ptr weights;
 	llama_context_ptr context;
 	const llama_vocab *vocab = nullptr;

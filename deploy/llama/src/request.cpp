@@ -144,6 +144,20 @@ std::string read_content(const json &content)
 	return text;
 }
 
+// shows_user reports whether the chat template prints a user's last message. Some templates are only a name.
+bool shows_user(Model &model, json variables)
+{
+	const std::string marker = "7f3a9c51";
+	json *last = nullptr;
+	for (json &message : variables["messages"])
+		if (message.at("role") == "user")
+			last = &message;
+	if (last == nullptr)
+		return true;
+	(*last)["content"] = marker;
+	return model.chat_prompt(variables).find(marker) != std::string::npos;
+}
+
 Tokens read_chat(Model &model, Fields &body)
 {
 	const json &given = body.need("messages"), *more = body.find("chat_template_kwargs");
@@ -160,25 +174,33 @@ Tokens read_chat(Model &model, Fields &body)
 		message.refuse_others();
 	}
 	variables["messages"] = messages;
+	require(shows_user(model, variables), "the model's chat template leaves out what the user says; use /v1/completions");
 	return model.tokenize(model.chat_prompt(variables), false);
 }
 
-std::string read_grammar(const Model &model, const json &given)
+json read_schema(const json &given)
 {
 	Fields format(given, "response_format");
-	std::string type = format.text("type"), grammar;
+	std::string type = format.text("type");
+	json schema;
 	if (type == "json_object") {
-		grammar = grammar_of(json{{"type", "object"}});
+		schema = json{{"type", "object"}};
 	} else if (type == "json_schema") {
-		Fields schema(format.need("json_schema"), "json_schema");
-		schema.text("name", ""), schema.text("description", ""), schema.flag("strict"); // a schema is always enforced
-		grammar = grammar_of(schema.need("schema"));
-		schema.refuse_others();
-		require(llama_sampler_ptr(llama_sampler_init_grammar(model.vocab, grammar.c_str(), "root")) != nullptr, "the schema cannot be turned into a grammar");
+		Fields wrapper(format.need("json_schema"), "json_schema");
+		wrapper.text("name", ""), wrapper.text("description", ""), wrapper.flag("strict"); // a schema is always enforced
+		schema = wrapper.need("schema");
+		wrapper.refuse_others();
 	} else {
 		require(type == "text", "response_format must have the type text, json_object or json_schema");
 	}
 	format.refuse_others();
+	return schema;
+}
+
+std::string read_grammar(const Model &model, const json &schema)
+{
+	std::string grammar = grammar_of(schema);
+	require(llama_sampler_ptr(llama_sampler_init_grammar(model.vocab, grammar.c_str(), "root")) != nullptr, "the schema cannot be turned into a grammar");
 	return grammar;
 }
 
@@ -199,8 +221,6 @@ Sampling read_sampling(const Model &model, Fields &body)
 		for (const auto &[key, value] : given->items())
 			s.biases.push_back({read_tokens(model, json::array({json::parse_no_throw(key)}), "logit_bias")[0], biases.number(key, 0, -100, 100)});
 	}
-	if (const json *format = body.find("response_format"))
-		s.grammar = read_grammar(model, *format);
 	return s;
 }
 
@@ -263,6 +283,10 @@ void read_generation(Model &model, Fields &body, Request &r)
 	require(!body.flag("stream"), "stream is not supported");
 	r.choices = body.integer("n", 1, 1, 128);
 	r.sampling = read_sampling(model, body);
+	if (const json *format = body.find("response_format"))
+		r.schema = read_schema(*format);
+	if (!r.schema.is_null())
+		r.sampling.grammar = read_grammar(model, r.schema);
 	r.stop = read_stops(body.find("stop"));
 	uint32_t seed = read_seed(body.find("seed"), r.custom_id);
 	if (r.kind == Request::Kind::completion) {
@@ -297,8 +321,7 @@ void read_line(Model &model, const std::string &line, Request &r)
 	}
 	Fields body(request.need("body"), "body");
 	request.refuse_others();
-	r.model = body.text("model", "");
-	body.text("user", ""), body.text("service_tier", ""), body.find("metadata"), body.flag("store"); // these never affect an answer
+	body.text("model", ""), body.text("user", ""), body.text("service_tier", ""), body.find("metadata"), body.flag("store"); // these never affect an answer
 	if (url == "/v1/embeddings") {
 		require(model.embeds, "the model generates text, not embeddings; use an embedding model");
 		std::string format = body.text("encoding_format", "float");

@@ -37,13 +37,14 @@ struct Request {
 	enum class Kind { chat, completion, embedding };
 
 	common_json custom_id;
-	std::string error; // why it is not computed
-	std::string model;
+	std::string error;                   // why it has no answer
+	std::optional<std::string> rejected; // what the model wrote, if that is the reason
 	Kind kind = Kind::chat;
 	std::vector<Sequence> sequences;
 	size_t choices = 1; // sequences for each prompt
 
 	Sampling sampling;
+	common_json schema; // null if any text will do
 	std::vector<std::string> stop;
 	int logprobs = -1; // how many of the likeliest tokens to report; -1 asks for no scores at all
 	bool echo = false, base64 = false;
@@ -53,6 +54,9 @@ struct Request {
 
 // read_request never fails. A line that cannot be computed becomes a Request with an error.
 Request read_request(Model &model, const std::string &line);
+
+// check_answer gives a finished request an error if any of its choices does not fit its schema.
+void check_answer(Request &request);
 
 // write_answer returns the line for a request whose sequences have finished.
 std::string write_answer(const Model &model, const Request &request);

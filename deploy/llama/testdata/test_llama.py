@@ -24,8 +24,10 @@ def run(model, lines, chunksize=100_000):
     """Returns the answers to some requests."""
     with tempfile.TemporaryDirectory() as folder:
         done = sheaf(folder, model, lines, f"--chunksize={chunksize}")
-        assert done.returncode == 0, done.stdout + done.stderr
-        return [json.loads(line) for line in Path(folder, "answers.jsonl").read_bytes().splitlines()]
+        assert done.returncode in (0, 5), done.stdout + done.stderr
+        answers = [json.loads(line) for line in Path(folder, "answers.jsonl").read_bytes().splitlines()]
+        assert (done.returncode == 5) == any(answer["error"] for answer in answers), done.stdout + done.stderr
+        return answers
 
 
 def request(id, url, **body):
