@@ -58,6 +58,7 @@ const (
 	PathOperators  = "/v1/operators"           // GET: []Operator
 	PathPublishers = "/v1/operator/publishers" // GET: PublishersView
 	PathBans       = "/v1/operator/bans"       // GET: []BanView
+	PathAccess     = "/v1/operator/access"     // GET: AccessView
 	PathNamed      = "/v1/operator/named"      // GET, with ?name=: []PartyView
 	PathAccounts   = "/v1/operator/accounts"   // GET, with ?from=: AccountsPage
 	PathMachines   = "/v1/operator/machines"   // GET, with ?from= and perhaps ?retired=1: MachinesPage
@@ -111,6 +112,7 @@ type Operator struct {
 // never leaves its machine, is in no backup, and counts no more once the coordinator is removed.
 type ReplaceOperator struct {
 	Lost      task.Key    `msgpack:"l"`
+	Name      string      `msgpack:"n,omitempty"` // the lost key's name or text, from a sender who may not list the operators
 	At        task.Millis `msgpack:"t"`           // cluster time; it is good for ReadWindow
 	NodeKey   []byte      `msgpack:"k,omitempty"` // the public one, as SubjectPublicKeyInfo
 	Signature []byte      `msgpack:"g,omitempty"`

@@ -74,6 +74,23 @@ type SetAccess struct {
 	Withdraw    task.Key    `msgpack:"w,omitempty"`
 	Invitation  task.Digest `msgpack:"i,omitempty"` // of a code
 	For         task.Millis `msgpack:"f,omitempty"` // how long that code works; 0 withdraws it
+
+	Confirm bool `msgpack:"c,omitempty" since:"5"` // a restored cluster's members and shares are right
+}
+
+// AccessView is GET /v1/operator/access.
+type AccessView struct {
+	MembersOnly bool        `json:"members_only"`
+	Unconfirmed bool        `json:"unconfirmed"` // the cluster was restored, so its members and shares do not count yet
+	Members     []PartyView `json:"members,omitempty"`
+	Shares      []ShareView `json:"shares,omitempty"`
+}
+
+// ShareView says that an account may read a private chain, or a private job and the rest of its sweep.
+type ShareView struct {
+	Job     task.JobID `json:"job"`
+	Project string     `json:"project"`
+	Reader  PartyView  `json:"reader"`
 }
 
 // Limits on invitations.

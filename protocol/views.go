@@ -53,6 +53,9 @@ type ClusterView struct {
 	// MembersOnly reports whether reading, submitting and volunteering all need an approved account.
 	MembersOnly bool `json:"members_only,omitempty"`
 
+	// Unconfirmed reports whether the cluster was restored, and admits only operators and owners until an admin confirms who has access.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
+
 	// Logs reports whether the cluster serves the logs of tasks to their publishers.
 	Logs bool `json:"supports_logs,omitempty"`
 

@@ -73,6 +73,12 @@ func (c *RestoreCommand) Run(a *terminal.Terminal) error {
 	} else {
 		c.sayHowToStart(a, done)
 	}
+	if done.Unconfirmed {
+		a.Say("Admitted:       only operators and the owners of jobs, because members or shares may have been withdrawn since.")
+		a.Say("No tasks are handed out until you confirm who has access. Once the node is running, begin with: sheaf operator access")
+	} else {
+		a.Say("Admitted:       everyone. The restored state has no members or private jobs. If you closed the cluster later, run this again: sheaf operator access members")
+	}
 	if done.NewFingerprint && !c.Fork {
 		a.Say("WARNING: volunteers identify the cluster by a fingerprint that this node does not have. Unless the node serves the old certificate (--tls-cert), every volunteer will need a new address. To avoid that, delete %s and restore again with --cluster-key FILE, using cluster.key from an old data directory.", c.Data)
 	}

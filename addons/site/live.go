@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 const (
@@ -142,7 +143,7 @@ func (f *feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Site) membersOnly() (only bool) {
-	s.Node.View(func(v *state.State) { only = v.Cluster().MembersOnly })
+	s.Node.View(func(v *state.State) { only = !v.Registry.Admits(task.Key{}) })
 	return only
 }
 

@@ -19,6 +19,7 @@ type Facts struct {
 	TimeBehind   time.Duration // how far cluster time lags behind the clocks
 	Version      uint16        // of the cluster
 	Refused      Refusals      // by any node
+	Unconfirmed  bool          // the cluster was restored, and no admin has confirmed who has access
 }
 
 // Refusals are the sizes of results that were lately refused for lack of room, one for each job.

@@ -20,6 +20,7 @@ const (
 	cannotStore    kind = "cannot-store"
 	keptEntries    kind = "kept-entries"
 	lostData       kind = "lost-data"
+	unconfirmed    kind = "unconfirmed"
 	nodeDown       kind = "node-down"
 	olderCopy      kind = "older-copy"
 	diverged       kind = "diverged"
@@ -52,6 +53,10 @@ func Assess(f Facts) protocol.Health {
 	a.leadership()
 	a.storage()
 	a.data()
+	if f.Unconfirmed {
+		a.add(unconfirmed, "", "the cluster has been restored, and hands out no tasks until an operator confirms who has access",
+			"review its members and shares with 'sheaf operator access', then run 'sheaf operator access confirm'", protocol.AbilityResults)
+	}
 	for _, n := range f.Nodes {
 		a.presence(n)
 		if !n.silent() && !n.Unknown {
@@ -117,7 +122,7 @@ func (a *assessment) leadership() {
 		if down := a.voters(Node.down); len(down) > 0 {
 			first = "start or reconnect " + list(down) + "; only if that is impossible"
 		}
-		steps = append(steps, first+", stop the survivors and rescue the newest: 'sheaf operator restore SURVIVOR-DIRECTORY --data NEW' (docs/run/rescue.md)")
+		steps = append(steps, first+", stop the survivors and rescue them together: 'sheaf operator restore SURVIVOR-DIRECTORY... --data NEW' (docs/run/rescue.md)")
 	}
 	remedy := cmp.Or(strings.Join(steps, "; "), "an election takes a few seconds; if this lasts, check that the coordinators can reach each other")
 	a.add(noLeader, "", cause, remedy, protocol.AbilityCommits, protocol.AbilityResults, protocol.AbilityReads)

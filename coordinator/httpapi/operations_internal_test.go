@@ -135,6 +135,7 @@ var operations = []operation{
 	{route: "GET /v1/partners/signed", summary: "The partner list, signed with the key of the public log", answer: text},
 	{route: "GET /v1/operators", summary: "The keys that run the cluster, and their roles", answer: []protocol.Operator{}},
 	{route: "GET /v1/operator/publishers", summary: "Who may publish", answer: protocol.PublishersView{}, signed: byOperator},
+	{route: "GET /v1/operator/access", summary: "The members, and the readers of private jobs", answer: protocol.AccessView{}, signed: byOperator},
 	{route: "GET /v1/operator/bans", summary: "The bans that hold now", answer: []protocol.BanView{}, signed: byOperator},
 	{route: "GET /v1/operator/named", summary: "Up to 100 accounts and machines that have a name, or the one that has a key", answer: []protocol.PartyView{}, query: []string{"name"}, signed: byOperator},
 	{route: "GET /v1/operator/accounts", summary: "A page of all accounts", answer: protocol.AccountsPage{}, query: []string{"from"}, signed: byOperator},

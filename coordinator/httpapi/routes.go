@@ -98,6 +98,7 @@ func (s *Server) readings() map[string]answer.Reading {
 
 		protocol.PathMembers:    s.ofOperator(protocol.RoleReadOnly, func(r *http.Request) (any, error) { return s.Members.Members(r.Context()) }),
 		protocol.PathPublishers: s.ofOperator(protocol.RoleReadOnly, ofState(s, views.Publishers)),
+		protocol.PathAccess:     s.ofOperator(protocol.RoleReadOnly, answer.Plain(s.Views.Access)),
 		protocol.PathBans:       s.ofOperator(protocol.RoleReadOnly, answer.Plain(s.Views.Bans)),
 		protocol.PathUsage:      s.ofOperator(protocol.RoleReadOnly, answer.Plain(s.Views.Usage)),
 		protocol.PathNamed:      s.ofOperator(protocol.RoleReadOnly, func(r *http.Request) (any, error) { return s.Views.Named(answer.Query(r, "name")), nil }),

@@ -15,7 +15,7 @@ import (
 
 // hasSecrets reports whether some reads need an account.
 func (s *Server) hasSecrets() (has bool) {
-	s.Node.View(func(v *state.State) { has = v.Cluster().HasPrivate || v.Cluster().MembersOnly })
+	s.Node.View(func(v *state.State) { has = v.Cluster().HasPrivate || !v.Registry.Admits(task.Key{}) })
 	return has
 }
 
@@ -53,7 +53,7 @@ func (s *Server) AdmitMembers(next http.Handler) http.Handler {
 		return ok
 	}
 	isMember := func(r *http.Request) (bool, error) { return admits(s.Visitor(r)), nil }
-	guarded := s.Forward.Guarded(forward.Guard{Name: "member", Allows: isMember, Otherwise: turnAway}, answer.Always(next.ServeHTTP))
+	guarded := s.Forward.Guarded(forward.Guard{Name: "member", Allows: isMember, Otherwise: s.turnAway}, answer.Always(next.ServeHTTP))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		public := admits(task.Key{})
 		if !public {
@@ -72,15 +72,16 @@ func (s *Server) AdmitMembers(next http.Handler) http.Handler {
 		case r.Method == http.MethodGet || r.Method == http.MethodHead:
 			serve = guarded
 		case !admits(s.Visitor(r)):
-			serve = turnAway
+			serve = s.turnAway
 		}
 		s.call(serve, w, r)
 	})
 }
 
-func turnAway(w http.ResponseWriter, r *http.Request) error {
+func (s *Server) turnAway(w http.ResponseWriter, r *http.Request) (err error) {
 	if !wantsPage(r) {
-		return requests.ErrMembersOnly
+		s.Node.View(func(v *state.State) { err = requests.NotAdmitted(v) })
+		return err
 	}
 	http.Redirect(w, r, protocol.PathJoin, http.StatusSeeOther)
 	return nil

@@ -50,6 +50,7 @@ func (m *Monitor) assess() *verdict {
 	f := health.Facts{Self: m.members.id.Node, Leader: m.members.node.Leader(), TimeBehind: m.members.node.Behind(), Refused: health.Refusals{}}
 	var boinc bool
 	m.members.node.View(func(s *state.State) {
+		f.Unconfirmed = s.Cluster().Unconfirmed
 		f.Version, boinc = s.Version(), s.Cluster().BoincApplication != nil && !s.Cluster().Policy.BoincOff
 	})
 	seen := m.members.Seen()

@@ -215,7 +215,7 @@ func (c *checker) enrol(p *protocol.Enrol) (state.Command, error) {
 	err := errors.Join(CheckText("account name", p.AccountName, 64), CheckText("host name", p.HostName, 64), p.Facts.Check())
 	c.Node.View(func(v *state.State) {
 		if !v.Registry.Admits(p.Account) {
-			err = ErrMembersOnly
+			err = NotAdmitted(v)
 		}
 	})
 	if p.Referee != "" {

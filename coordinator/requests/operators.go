@@ -66,6 +66,11 @@ func (c *checker) giveNotice(p *protocol.GiveNotice) (state.Command, error) {
 func (c *checker) replaceOperator(p *protocol.ReplaceOperator) (state.Command, error) {
 	command, fingerprint := &state.ReplaceOperator{Request: c.q, Lost: p.Lost}, task.Sum(p.NodeKey)
 	c.Node.View(func(v *state.State) {
+		for _, o := range v.Cluster().AllOperators() {
+			if o.Name == p.Name || o.Key.String() == p.Name {
+				command.Lost = o.Key
+			}
+		}
 		v.Members.All(func(m *state.Member) {
 			if m.Key == fingerprint {
 				command.Node = m.Node
@@ -77,6 +82,8 @@ func (c *checker) replaceOperator(p *protocol.ReplaceOperator) (state.Command, e
 		return nil, protocol.Refuse(protocol.CodeNotAllowed, "no coordinator in this cluster has that key; use the data directory of a current member")
 	case p.At < now-protocol.ReadWindow || p.At > now+protocol.ReadWindow || !p.Verify(c.Cluster, c.q.Key):
 		return nil, protocol.Refuse(protocol.CodeBadSignature, "the signature of node %s on this request is invalid or has expired; run the command again", command.Node)
+	case command.Lost.IsZero():
+		return nil, protocol.Refuse(protocol.CodeNotFound, "no operator has the name or key %.80q; the cluster's first key is called operator", p.Name)
 	}
 	return command, nil
 }

@@ -183,22 +183,34 @@ func (s *Server) OnBehalf(r *http.Request, account task.Key, purpose protocol.Pu
 	return reply.Done, nil
 }
 
-// ErrMembersOnly is the refusal for everyone else in such a cluster.
-var ErrMembersOnly = protocol.Refuse(protocol.CodeNotAllowed, "this cluster is for members only, and this account is not one, or no longer; ask its operator for an invitation, and use that link as the cluster's address")
+// NotAdmitted returns the refusal for an account, or a host, that may not use the cluster.
+func NotAdmitted(v *state.State) error {
+	if v.Cluster().Unconfirmed {
+		return views.ErrUnconfirmed
+	}
+	return protocol.Refuse(protocol.CodeNotAllowed, "this cluster is for members only, and this account is not one, or no longer; ask its operator for an invitation, and use that link as the cluster's address")
+}
 
-// admits reports whether the sender may use the cluster, or is asking for something that has its own check.
-func (s *Server) admits(e *protocol.Envelope) (ok bool) {
-	s.Node.View(func(v *state.State) { ok = v.Registry.Admits(e.Key) })
-	return ok || e.Purpose == protocol.PurposeEnrol || e.Purpose == protocol.PurposeJoin || e.Purpose == protocol.PurposeReplaceOperator
+// admit returns a refusal unless the sender may use the cluster, or is asking for something that has its own check.
+func (s *Server) admit(e *protocol.Envelope) (err error) {
+	s.Node.View(func(v *state.State) {
+		switch p := e.Purpose; {
+		case v.Cluster().Unconfirmed && (p == protocol.PurposeExchange || p == protocol.PurposeEnrol):
+			err = answer.Later(5000, "%v", views.ErrUnconfirmed) // so that clients keep running, and keep their results
+		case p != protocol.PurposeEnrol && p != protocol.PurposeJoin && p != protocol.PurposeReplaceOperator && !v.Registry.Admits(e.Key):
+			err = NotAdmitted(v)
+		}
+	})
+	return err
 }
 
 // carryOut executes an authenticated request on the leader.
 func (s *Server) carryOut(r *http.Request, e *protocol.Envelope) (reply *protocol.Reply, err error) {
 	defer s.underway.Begin()()
 	reply = &protocol.Reply{}
-	if !s.admits(e) {
-		err = ErrMembersOnly
-	} else if e.Purpose == protocol.PurposeExchange {
+	switch err = s.admit(e); {
+	case err != nil:
+	case e.Purpose == protocol.PurposeExchange:
 		x, began := s.replies.get(), time.Now()
 		err = s.Dispatch.Exchange(r.Context(), s.Forward.Network(r), e, x)
 		if err == nil {
@@ -207,7 +219,7 @@ func (s *Server) carryOut(r *http.Request, e *protocol.Envelope) (reply *protoco
 		if s.Answered != nil {
 			s.Answered(began, reply.Exchange)
 		}
-	} else {
+	default:
 		reply.Done, err = s.execute(r, e)
 	}
 	if !logged(reply, err) && s.Node.Verify(r.Context()) != nil {

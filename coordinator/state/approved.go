@@ -15,6 +15,9 @@ type Invitation struct {
 
 // Admits reports whether an account, or a host, may use the cluster. Operators always may.
 func (s *Registry) Admits(key task.Key) bool {
+	if s.cluster.Restricts(key) && !s.ownsProject(key) {
+		return false
+	}
 	if !s.cluster.MembersOnly {
 		return true
 	}
@@ -54,7 +57,7 @@ type SetAccess struct {
 func (c *SetAccess) apply(s *State) Answer {
 	a := &c.Access
 	why := s.cluster.permit(c.Request.Key, protocol.RoleModerator, toChangeApproved)
-	if a.MembersOnly != nil {
+	if a.MembersOnly != nil || a.Confirm {
 		why = s.cluster.permit(c.Request.Key, protocol.RoleAdmin, toChangeAccess)
 	}
 	if why != nil {
@@ -76,6 +79,10 @@ func (c *SetAccess) apply(s *State) Answer {
 	s.cluster.Invitations = invitations
 	if a.MembersOnly != nil {
 		s.cluster.MembersOnly = *a.MembersOnly
+	}
+	if a.Confirm {
+		s.cluster.Unconfirmed = false
+		s.Chains.wake()
 	}
 	if !a.Approve.IsZero() {
 		s.Registry.setApproved(a.Approve, "", true)

@@ -64,6 +64,9 @@ func (s *Chains) move(step StepNumber) (m Move, due bool) {
 	if !s.steps.Has(step) || s.steps.At(step).Done || s.chainOf(step).State != JobRunning {
 		return m, false
 	}
+	if s.cluster.Unconfirmed { // the step may read a job whose owner no longer shares it
+		return m, false
+	}
 	x := s.index[step]
 	m = Move{Step: step, Spec: x.spec, Round: uint32(len(x.rounds)), Errata: s.trust.errata.Len()}
 	last := s.lastRound(x)

@@ -64,11 +64,12 @@ func (s *jobTable) PrivateJobs() iter.Seq[task.JobNumber] {
 // they compute its tasks, and so may its moderators and admins.
 func (s *State) MayRead(n task.JobNumber, reader task.Key) bool {
 	j := s.Work.owner(n)
-	return !s.Work.Hidden(n) || s.isReader(reader, j.Account, &j.Access)
+	isPublic := !s.Work.Hidden(n) && !s.cluster.Restricts(reader)
+	return isPublic || s.isReader(reader, j.Account, &j.Access)
 }
 
 func (s *State) isReader(key task.Key, owner task.AccountID, access *Access) bool {
-	return !key.IsZero() && (s.Registry.MayReferee(key, owner) || slices.Contains(access.Readers, key) || s.cluster.Role(key) >= protocol.RoleModerator)
+	return !key.IsZero() && (s.Registry.MayReferee(key, owner) || s.cluster.sharesWith(access.Readers, key) || s.cluster.Role(key) >= protocol.RoleModerator)
 }
 
 // refuseAudience rejects a job that would be more or less public than the sweep that it continues, or than the policy allows.
@@ -176,6 +177,7 @@ type ShareJob struct {
 }
 
 func (c *ShareJob) apply(s *State) Answer {
+	c = c.forOwner(s)
 	id := c.Share.Job
 	if chain, ok := s.Chains.ByID(id); ok && s.Chains.At(chain).Access != nil {
 		return c.shareChain(s, chain)

@@ -57,6 +57,7 @@ type Cluster struct {
 	HasPrivate  bool         `msgpack:"HP,omitempty" since:"4"` // a private job or program was ever submitted
 	MembersOnly bool         `msgpack:"MO,omitempty" since:"4"`
 	Invitations []Invitation `msgpack:"IN,omitempty" since:"4"` // replaced, but never modified
+	Unconfirmed bool         `msgpack:"UC,omitempty" since:"5"` // see awaitConfirmation
 }
 
 // Member is a coordinator that the cluster has had, or is about to have. What Raft makes of it, a voter or not, is

@@ -358,5 +358,6 @@ func (s *State) Renew(r Renewal) error {
 		s.Giving.renew()
 	})
 	s.renewPartners(formerID)
+	s.awaitConfirmation()
 	return nil
 }

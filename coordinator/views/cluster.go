@@ -26,6 +26,7 @@ func (s *Reader) ClusterView() protocol.ClusterView {
 		v.PublicFiles = allKnow(st, 5)
 		v.Logs, v.Private, v.MembersOnly = v.Samples, v.Samples, st.Cluster().MembersOnly
 		v.Joins = allKnow(st, 5)
+		v.Unconfirmed = st.Cluster().Unconfirmed
 		agreed := st.Cluster().Partners
 		v.Partners, v.PartnersVersion, v.Closing = len(agreed.Partners), agreed.Version, agreed.Closing
 	})

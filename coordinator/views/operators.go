@@ -16,8 +16,7 @@ import (
 func Publishers(v *state.State) protocol.PublishersView {
 	out := protocol.PublishersView{Anyone: v.Cluster().Anyone, Listed: []protocol.PartyView{}}
 	for _, key := range v.Cluster().Publishers {
-		id, _ := v.AccountByKey(key) // an unknown key gives account 0, which has no name
-		out.Listed = append(out.Listed, protocol.PartyView{Key: key, Name: v.Account(id).Name})
+		out.Listed = append(out.Listed, party(v, key))
 	}
 	return out
 }

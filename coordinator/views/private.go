@@ -32,6 +32,9 @@ func withPrivacy(full protocol.JobView, access *state.Access, hidden, mayRead bo
 
 // checkReader returns a refusal if a job is private, and the reader may not see it.
 func checkReader(v *state.State, n task.JobNumber, reader task.Key) error {
+	if v.Cluster().Restricts(reader) && !v.MayRead(n, reader) {
+		return ErrUnconfirmed
+	}
 	if j, _ := v.Job(n); !v.MayRead(n, reader) {
 		return errPrivate(j.ID)
 	}

@@ -58,6 +58,8 @@ type Result struct {
 	// NewFingerprint: the old nodes' addresses had a fingerprint, and the new ones' own certificates have another.
 	NewFingerprint bool `json:"new_fingerprint"`
 
+	Unconfirmed bool `json:"unconfirmed"` // only operators and owners are admitted, until an admin confirms who has access
+
 	URL     string   `json:"url,omitempty"`     // taken over from a survivor
 	Missing []string `json:"missing,omitempty"` // describes each needed blob that the node lacks
 }
@@ -306,6 +308,7 @@ func (r *restorer) write(ctx context.Context) (done Result, err error) {
 	return Result{
 		Node: id.Node, Cluster: id.Cluster, Manifest: r.manifest, State: r.state.Digest(), Members: r.members,
 		NewFingerprint: r.known == nil && len(r.pins()) > 0, URL: members.BaseURL(id.URL), Missing: r.missing.Lines(),
+		Unconfirmed: r.state.Cluster().Unconfirmed,
 	}, fsutil.SyncDir(dir)
 }
 

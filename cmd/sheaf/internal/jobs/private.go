@@ -49,7 +49,8 @@ func share(a *app, f *cli.ServerFlags, name string, request protocol.Share) erro
 		return err
 	}
 	j, err := s.Job(a.Context, request.Job)
-	if err == nil && !s.Owns(j) {
+	reviewing := s.Remote.Contact().View.Unconfirmed && len(request.Remove) > 0 // operators may, after a restore
+	if err == nil && !s.Owns(j) && !reviewing {
 		err = fmt.Errorf("only the owner of job %s can share or publish it; choose that account with --account", j.Job)
 	}
 	if err == nil {
@@ -58,11 +59,16 @@ func share(a *app, f *cli.ServerFlags, name string, request protocol.Share) erro
 	if err == nil {
 		j, err = s.Job(a.Context, request.Job)
 	}
-	if err == nil {
-		a.Print(j)
-		showPrivacy(a, s, j)
+	if err != nil {
+		return err
 	}
-	return err
+	a.Print(j)
+	if s.Owns(j) {
+		showPrivacy(a, s, j)
+	} else {
+		a.Say("Job %s is no longer shared with them.", j.Job)
+	}
+	return nil
 }
 
 // showPrivacy says who can read a job that was submitted as a private one.

@@ -3,6 +3,7 @@ package operator
 import (
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -23,7 +25,7 @@ func connectForAccess(a *app, f *operate.Flags) (*session, error) {
 }
 
 type accessCommand struct {
-	Access string `arg:"" optional:"" enum:"public,members," default:"" help:"public, or members. If omitted, shows the current setting."`
+	Access string `arg:"" optional:"" enum:"public,members,confirm," default:"" help:"public, members, or confirm to reopen a restored cluster. If omitted, shows who has access."`
 	operate.Flags
 }
 
@@ -32,20 +34,58 @@ func (c *accessCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	only := s.Remote.Contact().View.MembersOnly
-	if c.Access != "" {
-		only = c.Access == "members"
-		if _, err := s.Call(a.Context, protocol.PurposeSetAccess, protocol.SetAccess{MembersOnly: &only}); err != nil {
-			return err
-		}
+	v := protocol.AccessView{MembersOnly: s.Remote.Contact().View.MembersOnly, Unconfirmed: s.Remote.Contact().View.Unconfirmed}
+	switch c.Access {
+	case "confirm":
+		v.Unconfirmed = false
+		_, err = s.Call(a.Context, protocol.PurposeSetAccess, protocol.SetAccess{Confirm: true})
+	case "public", "members":
+		v.MembersOnly = c.Access == "members"
+		_, err = s.Call(a.Context, protocol.PurposeSetAccess, protocol.SetAccess{MembersOnly: &v.MembersOnly})
 	}
-	a.Print(map[string]bool{"members_only": only})
-	if only {
+	if err == nil && v.Unconfirmed {
+		v, err = account.Get[protocol.AccessView](a.Context, s.Account, protocol.PathAccess)
+	}
+	if err != nil {
+		return err
+	}
+	a.Print(v)
+	if v.Unconfirmed {
+		showUnconfirmed(a, v)
+	} else if v.MembersOnly {
 		a.Say("Only operators and members can read, submit and volunteer. Existing accounts need approval too.\nList members with: sheaf operator accounts member\nAdd them with:     sheaf operator invite")
 	} else {
 		a.Say("Anyone can volunteer, and read all jobs that are not private.")
 	}
 	return nil
+}
+
+// showUnconfirmed lists the access that a restored cluster would give back.
+func showUnconfirmed(a *app, v protocol.AccessView) {
+	audience := "open to everyone; to close it, run: sheaf operator access members"
+	if v.MembersOnly {
+		audience = "for members only."
+	}
+	a.Say("This cluster has been restored. Until you confirm who has access, it admits only operators and the owners of jobs, and hands out no tasks.")
+	a.Say("It will then be %s\n", audience)
+	var rows [][]string
+	for _, m := range v.Members {
+		rows = append(rows, []string{terminal.Printable(m.Name), m.Key.String(), "member"})
+	}
+	for _, share := range v.Shares {
+		rows = append(rows, []string{terminal.Printable(share.Reader.Name), share.Reader.Key.String(), fmt.Sprintf("reads job %s of project %s", share.Job, share.Project)})
+	}
+	if len(rows) == 0 {
+		a.Say("It has no members, and no job is shared.")
+	} else {
+		a.Table([]string{"NAME", "KEY", "ACCESS"}, rows)
+	}
+	a.Say(`
+Recent withdrawals may have been lost, so repeat them first.
+Withdraw a member:  sheaf operator withdraw KEY
+Withdraw a share:   sheaf job share JOB KEY --remove
+Also review:        sheaf operator keys, bans, publishers and sites
+Then run:           sheaf operator access confirm`)
 }
 
 type inviteCommand struct {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator/members"
@@ -161,10 +162,6 @@ func (c *keysReplaceCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	lost, err := s.FindOperator(a.Context, c.Lost)
-	if err != nil {
-		return err
-	}
 	cluster, err := s.Remote.Cluster(a.Context)
 	if err != nil {
 		return err
@@ -172,10 +169,20 @@ func (c *keysReplaceCommand) Run(a *app) error {
 	if cluster.Cluster != node.Cluster {
 		return fmt.Errorf("%s belongs to cluster %s, but %s belongs to cluster %s; specify the correct cluster with --server", c.Data, node.Cluster, s.Servers(), cluster.Cluster)
 	}
+	request := protocol.ReplaceOperator{At: cluster.Time}
+	if cluster.MembersOnly || cluster.Unconfirmed { // strangers cannot list the operators
+		request.Name = strings.TrimSpace(c.Lost)
+	} else {
+		lost, err := s.FindOperator(a.Context, c.Lost)
+		if err != nil {
+			return err
+		}
+		request.Lost = lost.Key
+	}
 	if _, err := s.EnsureKey(); err != nil {
 		return err
 	}
-	key, request := protocol.PublicKey(s.Key), protocol.ReplaceOperator{Lost: lost.Key, At: cluster.Time}
+	key := protocol.PublicKey(s.Key)
 	if err := request.Sign(rand.Reader, nodeKey, node.Cluster, key); err != nil {
 		return err
 	}
@@ -183,19 +190,23 @@ func (c *keysReplaceCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	o, err := s.FindOperator(a.Context, key.String())
+	if err != nil {
+		return err
+	}
 	a.Print(struct {
 		Existed bool          `json:"existed"`
 		File    string        `json:"file"`
 		Key     task.Key      `json:"key"`
-		Lost    task.Key      `json:"lost"`
+		Lost    task.Key      `json:"lost,omitzero"`
 		Name    string        `json:"name"`
 		Role    protocol.Role `json:"role"`
-	}{done.Existed, c.Account, key, lost.Key, lost.Name, lost.Role})
+	}{done.Existed, c.Account, key, request.Lost, o.Name, o.Role})
 	if done.Existed {
-		a.Say("The key in %s already belongs to %s.", c.Account, lost.Name)
+		a.Say("The key in %s already belongs to %s.", c.Account, o.Name)
 		return nil
 	}
-	a.Say("The new key for %s, with the role %s, is in %s. Keep a copy, and keep it secret.", lost.Name, lost.Role, c.Account)
+	a.Say("The new key for %s, with the role %s, is in %s. Keep a copy, and keep it secret.", o.Name, o.Role, c.Account)
 	a.Say("The old key no longer has a role. This is recorded in the public log.")
 	return nil
 }

@@ -31,7 +31,7 @@ type Command struct {
 	News        profiles.NewsCommand     `cmd:"" help:"List, post and remove the cluster's news."`
 	Keys        keysCommand              `cmd:"" help:"List, add, remove and replace the keys of operators."`
 	Publishers  publishersCommand        `cmd:"" help:"Show or choose who may publish programs and submit jobs."`
-	Access      accessCommand            `cmd:"" help:"Show or choose whether the cluster is public, or for members only."`
+	Access      accessCommand            `cmd:"" help:"Show or choose whether the cluster is public or for members only, or confirm who has access after a restore."`
 	Invite      inviteCommand            `cmd:"" help:"Make a link with which one person becomes a member, or approve an account."`
 	Withdraw    withdrawCommand          `cmd:"" help:"End a membership, or cancel an invitation."`
 	Accounts    accountsCommand          `cmd:"" help:"List accounts."`
