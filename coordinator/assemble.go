@@ -344,6 +344,11 @@ func (a *Assembly) CollectBlobs(ctx context.Context) error {
 	return err
 }
 
+// Audit looks for lost blobs and fetches missed ones, until ctx ends. current reports whether the node has caught up.
+func (a *Assembly) Audit(ctx context.Context, current func() bool) error {
+	return a.blobs.Audit(ctx, a.Node, current, collectPace)
+}
+
 // collected says how the search for unused blobs went, on this node's disk and in the bucket.
 func (a *Assembly) collected() (r collect.Report, ok bool) {
 	if a.collect != nil {

@@ -334,7 +334,7 @@ func (c *Coordinator) run(ctx context.Context, stopping func()) error {
 			return assemblyErr
 		},
 		func(ctx context.Context) error { return c.disk.Run(ctx, c.Node, c.blobs.Repair) },
-		func(ctx context.Context) error { return c.blobs.Audit(ctx, c.Node, c.caughtUp, collectPace) },
+		func(ctx context.Context) error { return c.Audit(ctx, c.caughtUp) },
 		func(ctx context.Context) error { return serve(ctx, coordinators, c.port.HTTP()) },
 		func(ctx context.Context) error { return serve(ctx, clients, c.front.Listener(c.gate)) },
 	)

@@ -51,7 +51,7 @@ func (c *FsckCommand) Run(a *terminal.Terminal) error {
 		a.Say("                and %s left by an interrupted write, which is harmless", quantity.BytesText(r.Torn))
 	}
 	if !r.State.IsZero() {
-		a.Say("  state         %s at entry %d", r.State, r.Index)
+		a.Say("  state         %s at entry %d of term %d", r.State, r.Index, r.Term)
 	}
 	a.Say("  blobs         %d for programs and inputs, %d for results", r.Public, r.Outputs)
 	if r.Bucket != "" {

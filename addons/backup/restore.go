@@ -18,6 +18,7 @@ import (
 // RestoreCommand is sheaf operator restore.
 type RestoreCommand struct {
 	File    string         `arg:"" help:"A backup, or the data directory of a stopped node that survived." placeholder:"FILE|DIR" type:"path"`
+	Others  []string       `arg:"" optional:"" help:"The data directories of any other survivors." placeholder:"DIR" type:"path"`
 	Data    string         `help:"Data directory for the new node. It must be new or empty." required:"" placeholder:"DIR" type:"path"`
 	Name    string         `help:"Name for the new node; it must not have been used before. Default: a generated name." placeholder:"NAME"`
 	Cluster task.ClusterID `help:"Reject the backup unless it is from this cluster." placeholder:"ID"`
@@ -45,7 +46,7 @@ func (c *RestoreCommand) Run(a *terminal.Terminal) error {
 	show, erase := a.StatusLine()
 	began := time.Now()
 	done, err := restore.Run(a.Context, restore.Config{
-		File: c.File, Dir: c.Data, Name: task.NodeID(c.Name), Cluster: c.Cluster, Fork: c.Fork, Quota: c.Quota, ClusterKey: c.Key,
+		File: c.File, Others: c.Others, Dir: c.Data, Name: task.NodeID(c.Name), Cluster: c.Cluster, Fork: c.Fork, Quota: c.Quota, ClusterKey: c.Key,
 		Logger: terminal.Logger(a.Stderr, slog.LevelWarn), Bucket: bucket,
 		Progress: func(bytes int64) { show("%s copied", quantity.BytesText(bytes)) },
 	})
@@ -68,7 +69,7 @@ func (c *RestoreCommand) Run(a *terminal.Terminal) error {
 	if done.URL != "" {
 		a.Say("State as of:    %s. Later changes that only the other nodes had are missing.", time.UnixMilli(m.Wall).Format(time.RFC3339))
 		a.Say("Start the node: sheaf coordinator --data %s", terminal.ShellWord(c.Data))
-		a.Say("Add any other flags that the survivor had. The node is called %s, and takes over the address %s.", done.Node, done.URL)
+		a.Say("Add any other flags that the survivor %s had. The node is called %s, and takes over the address %s.", done.Survivor, done.Node, done.URL)
 		a.Say("If operator.key is lost, then run: sheaf operator keys replace operator --data %s --account new.key", terminal.ShellWord(c.Data))
 	} else {
 		c.sayHowToStart(a, done)

@@ -24,11 +24,12 @@ type Replica interface {
 
 // Audit keeps the set of lost blobs up to date until ctx ends. It keeps asking the peers for each of them. It also walks
 // the blobs that the state needs, at rate bytes a second: at the start, daily, and while any blob is suspect or lost.
-// current reports whether the replica has caught up.
+// And it keeps fetching the outputs that this node has missed. current reports whether the replica has caught up.
 func (s *Store) Audit(ctx context.Context, node Replica, current func() bool, rate int64) error {
 	full := &audit{Store: s, node: node, pacer: pace.New(rate), suspects: map[blobKey]bool{}}
 	quick := &audit{Store: s, node: node, pacer: pace.New(rate), publicOnly: true}
 	jobs := &audit{Store: s, node: node, pacer: pace.New(rate)}
+	unsealed := &audit{Store: s, node: node, pacer: pace.New(rate)}
 	ready := func() bool {
 		peers, err := s.peers()
 		return err == nil && peers.Voter && current()
@@ -40,6 +41,7 @@ func (s *Store) Audit(ctx context.Context, node Replica, current func() bool, ra
 			jobs.dropForgotten()
 			jobs.findStarved(ctx)
 		}),
+		leisurely(time.Minute, func() bool { return false }, unsealed.refill),
 		leisurely(0, func() bool { return full.admitSuspects(ctx) || lossesChanged() }, func(ctx context.Context) {
 			if ready() {
 				full.round(ctx)

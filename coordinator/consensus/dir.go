@@ -27,7 +27,7 @@ import (
 // an empty folder and a new name.
 var ErrDamaged = errors.New("damaged data directory")
 
-// retained is how many snapshots are kept. Only the newest is ever used; the others are there for a person in need.
+// retained is how many snapshots are kept. A node uses only the newest; a rescue can fall back on the others.
 const retained = 3
 
 // segmentBytes is the size of one file of the log. raft-wal creates it whole, which also reserves the space.

@@ -23,12 +23,13 @@ import (
 
 // Inspection is what Inspect found in a raft folder.
 type Inspection struct {
-	Snapshot uint64       // index of the newest snapshot; 0: there is none
+	Snapshot uint64       // index of the newest intact snapshot; 0: there is none
 	First    uint64       // entry in the log; 0: it is empty
 	Last     uint64       // entry in the log; 0: it is empty
 	Reached  uint64       // everything up to this entry was applied once
 	Torn     int64        // bytes at the end of the log that a write left that did not end
 	Index    uint64       // of the last entry that State has
+	Term     uint64       // of that entry
 	State    *state.State // nil if it cannot be made
 	Damage   []error      // each names its file
 
@@ -38,7 +39,7 @@ type Inspection struct {
 }
 
 // Inspect reads a raft folder that no node uses, and writes nothing: every byte of its log and snapshots. It replays
-// the log over the newest snapshot, up to the entry upTo, or the last one if that is 0. Entries at the end may not be
+// the log over the newest intact snapshot, up to the entry upTo, or the last one if that is 0. Entries at the end may not be
 // committed: a node that comes back may drop them. Its error means that it could not look; what is wrong with the files
 // is in Damage.
 func Inspect(dir string, upTo uint64) (Inspection, error) {
@@ -69,7 +70,7 @@ func Inspect(dir string, upTo uint64) (Inspection, error) {
 
 func (in *Inspection) damaged(err error) { in.Damage = append(in.Damage, err) }
 
-// readSnapshots reads all snapshots and restores the newest.
+// readSnapshots reads all snapshots and restores the newest intact one. One that needs a newer program leaves no state.
 func (in *Inspection) readSnapshots(dir string) error {
 	store := &snapshots{disk: osDisk{dir}, path: dir}
 	names, err := store.disk.list(".")
@@ -87,19 +88,18 @@ func (in *Inspection) readSnapshots(dir string) error {
 		m, err := store.describe(name)
 		if err != nil {
 			in.damaged(fmt.Errorf("snapshot %s: %w: cannot read its metadata: %w", filepath.Join(dir, name, metaFile), ErrDamaged, err))
-			in.State = nil
 			continue
 		}
 		m.ID = name
 		all = append(all, &m.SnapshotMeta)
 	}
 	slices.SortFunc(all, newestFirst)
-	for i, m := range all {
+	for _, m := range all {
 		_, r, err := store.Open(m.ID) // reads all of it
-		if i == 0 {
-			in.Snapshot, in.Index, in.State = m.Index, m.Index, nil
-			if err == nil {
-				in.State, err = state.Restore(r)
+		if err == nil && in.Snapshot == 0 {
+			var s *state.State
+			if s, err = state.Restore(r); err == nil || errors.Is(err, state.ErrNewer) {
+				in.Snapshot, in.Index, in.Term, in.State = m.Index, m.Index, m.Term, s
 			}
 		}
 		if r != nil {
@@ -173,7 +173,7 @@ func (in *Inspection) readLog(dir string) ([]*logFile, error) {
 		files = append(files, f)
 	}
 	if in.First > in.Snapshot+1 {
-		in.damaged(fmt.Errorf("log in %s: %w: the newest snapshot ends with entry %d, and the log begins with entry %d", dir, ErrDamaged, in.Snapshot, in.First))
+		in.damaged(fmt.Errorf("log in %s: %w: the newest intact snapshot ends with entry %d, and the log begins with entry %d", dir, ErrDamaged, in.Snapshot, in.First))
 	}
 	return files, nil
 }
@@ -235,6 +235,6 @@ func (in *Inspection) apply(index uint64, b []byte) (err error) {
 	if l.Type == raft.LogCommand {
 		in.State.Apply(now, commands)
 	}
-	in.Index = index
+	in.Index, in.Term = index, l.Term
 	return nil
 }

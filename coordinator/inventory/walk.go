@@ -115,19 +115,12 @@ func (f fixed) View(fn func(*state.State)) { fn(f.state) }
 // WalkLive is Walk on a running node. It calls the library only between views.
 func WalkLive(ctx context.Context, node Node, lib Library) error {
 	w := walker{Node: node, lib: lib, files: Public}
-	var jobs []task.JobNumber
 	var steps []*task.JobSpec
-	w.View(func(s *state.State) {
-		for n := range s.Work.Resident(1) {
-			jobs = append(jobs, n)
-		}
-		steps = slices.Collect(s.Chains.Unfinished())
-	})
+	w.View(func(s *state.State) { steps = slices.Collect(s.Chains.Unfinished()) })
+	jobs := w.resident()
 	// What the state will soon not need any more comes first.
-	for _, n := range jobs {
-		if err := w.live(ctx, n); err != nil {
-			return err
-		}
+	if err := WalkUnsealed(ctx, node, lib); err != nil {
+		return err
 	}
 	if err := w.permanent(ctx); err != nil {
 		return err
@@ -139,6 +132,17 @@ func WalkLive(ctx context.Context, node Node, lib Library) error {
 	}
 	for _, spec := range steps {
 		if err := w.forJob(spec).inputs(ctx, spec, fmt.Sprintf("chain step %s: ", spec.Name), false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// WalkUnsealed tells a library of the outputs of results that are not yet in a sheaf.
+func WalkUnsealed(ctx context.Context, node Node, lib Library) error {
+	w := walker{Node: node, lib: lib, files: Public}
+	for _, n := range w.resident() {
+		if err := w.live(ctx, n); err != nil {
 			return err
 		}
 	}
@@ -166,6 +170,15 @@ func (w *walker) forJob(spec *task.JobSpec) *walker {
 		return &walker{w.Node, w.lib, Outputs, spec.PublicFiles}
 	}
 	return &walker{w.Node, w.lib, Public, nil}
+}
+
+func (w *walker) resident() (jobs []task.JobNumber) {
+	w.View(func(s *state.State) {
+		for n := range s.Work.Resident(1) {
+			jobs = append(jobs, n)
+		}
+	})
+	return jobs
 }
 
 // permanent takes the programs, the public log and the records of archived jobs.

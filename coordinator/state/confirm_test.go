@@ -119,3 +119,21 @@ func TestRestoresOfReleasedVersions(t *testing.T) {
 		}
 	}
 }
+
+// A round copies the results that it reads into its own job, so it could hand on what is no longer shared.
+func TestChainsWaitForTheConfirmation(t *testing.T) {
+	w := newWorld(t)
+	w.raise()
+	w.submitPrivate()
+	chain := task.Chain{Steps: []task.Step{{Name: "first", Job: *spec(1, 1)}}}
+	w.must(&state.SubmitChain{Request: w.request(publisher), Project: "science", Chain: protocol.EncodeChain(&chain)})
+	w.restore()
+	if due := w.s.Chains.Moves(); len(due) > 0 {
+		t.Errorf("due before the confirmation: %+v", due)
+	}
+	events := w.s.Chains.Events()
+	w.must(w.setAccess(operator, protocol.SetAccess{Confirm: true}))
+	if due := w.s.Chains.Moves(); len(due) != 1 || w.s.Chains.Events() == events {
+		t.Errorf("due after the confirmation: %+v; the leader looks for it: %t", due, w.s.Chains.Events() != events)
+	}
+}

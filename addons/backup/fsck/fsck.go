@@ -34,6 +34,7 @@ type Report struct {
 	Reached  uint64         `json:"applied_entry"` // at least so far the log is committed
 	Torn     int64          `json:"torn_bytes"`    // at the end of the log: a write that was interrupted
 	Index    uint64         `json:"index"`         // of the entry up to which the state was made
+	Term     uint64         `json:"term"`          // of that entry
 	State    task.Digest    `json:"state_digest,omitzero"`
 	Public   int64          `json:"public_blobs"` // whole ones
 	Outputs  int64          `json:"outputs"`
@@ -69,6 +70,7 @@ func Check(ctx context.Context, folder string, upTo uint64) (c Report, err error
 		f.note(d)
 	}
 	c.Snapshot, c.First, c.Last, c.Reached, c.Torn, c.Index = in.Snapshot, in.First, in.Last, in.Reached, in.Torn, in.Index
+	c.Term = in.Term
 	if in.State != nil && !in.State.Cluster().ID.IsZero() {
 		c.State = in.State.Digest()
 		if in.State.Cluster().ID != id.Cluster && id.Node != "" {

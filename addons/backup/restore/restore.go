@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
@@ -33,6 +34,7 @@ import (
 // Config says which backup becomes the first node of a new cluster.
 type Config struct {
 	File    string         // a backup, or a stopped node's data directory
+	Others  []string       // the data directories of further survivors
 	Dir     string         // data folder of the new node: not there yet, empty, or of a restore that did not end
 	Name    task.NodeID    // of the new node; "": drawn. A valid handle, and not one that the cluster has had
 	Cluster task.ClusterID // the cluster that the backup must be of; zero: any
@@ -48,6 +50,8 @@ type Config struct {
 	ClusterKey string
 }
 
+func (c *Config) sources() []string { return append([]string{c.File}, c.Others...) }
+
 // Result is what a restore made.
 type Result struct {
 	Node     task.NodeID         `json:"node"`
@@ -60,8 +64,9 @@ type Result struct {
 
 	Unconfirmed bool `json:"unconfirmed"` // only operators and owners are admitted, until an admin confirms who has access
 
-	URL     string   `json:"url,omitempty"`     // taken over from a survivor
-	Missing []string `json:"missing,omitempty"` // describes each needed blob that the node lacks
+	URL      string      `json:"url,omitempty"`      // taken over from a survivor
+	Survivor task.NodeID `json:"survivor,omitempty"` // whose log and address were taken over
+	Missing  []string    `json:"missing,omitempty"`  // describes each needed blob that the node lacks
 }
 
 // Run makes the data folder of a node that goes on from a backup. The old cluster's coordinators must be gone,
@@ -70,13 +75,19 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := mayRestoreInto(cfg.Dir); err != nil {
 		return Result{}, err
 	}
-	r := &restorer{cfg: cfg, log: cfg.Logger}
+	r := &restorer{cfg: cfg, log: cfg.Logger, carried: map[task.Digest][]byte{}}
 	if err := r.readClusterKey(); err != nil {
 		return Result{}, fmt.Errorf("--cluster-key: %w", err)
 	}
 	read := r.readBackup
-	if fsutil.IsDir(cfg.File) {
-		unlock, err := fsck.LockStopped(cfg.File)
+	for _, source := range cfg.sources() {
+		if !fsutil.IsDir(source) {
+			if len(cfg.Others) > 0 {
+				return Result{}, fmt.Errorf("%s is not a directory; give either one backup, or the data directories of survivors", source)
+			}
+			break
+		}
+		unlock, err := fsck.LockStopped(source)
 		if err != nil {
 			return Result{}, err
 		}
@@ -136,13 +147,16 @@ func checkPlace(cfg Config) error {
 	for !fsutil.Exists(parent) && parent != filepath.Dir(parent) {
 		parent = filepath.Dir(parent)
 	}
-	if _, inside := fsutil.Within(cfg.File, parent); inside {
-		return fmt.Errorf("--data: choose a directory outside %s", cfg.File)
+	var size int64
+	for _, source := range cfg.sources() {
+		if _, inside := fsutil.Within(source, parent); inside {
+			return fmt.Errorf("--data: choose a directory outside %s", source)
+		}
+		size = max(size, sourceSize(source))
 	}
 	if cfg.Bucket != nil && !fsutil.IsDir(cfg.File) {
 		return nil // most of the backup goes to the bucket
 	}
-	size := sourceSize(cfg.File)
 	copied, _ := fsutil.Size(cfg.Dir) // by an interrupted restore
 	if free, _, err := fsutil.Space(parent); err == nil && free < size-copied {
 		return fmt.Errorf("--data: the restore needs about %s, but %s has only %s free; choose another disk", quantity.BytesText(size-copied), parent, quantity.BytesText(free))
@@ -172,8 +186,9 @@ type restorer struct {
 	members  []state.Member
 	identity members.Identity // of the new node
 	key      *ecdsa.PrivateKey
-	known    *peers.Authority // the one that clients know; nil: its key was not given
-	survivor *survivor        // nil if the source is a backup
+	known    *peers.Authority       // the one that clients know; nil: its key was not given
+	survivor *survivor              // nil if the source is a backup
+	carried  map[task.Digest][]byte // outputs that may be only in the survivors' logs
 	missing  backupfile.Losses
 }
 
@@ -272,7 +287,7 @@ func (r *restorer) write(ctx context.Context) (done Result, err error) {
 		return done, fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
-	if err := fsutil.WriteFileAtomic(filepath.Join(dir, coordinator.RestoreMarker), []byte(r.cfg.File+"\n"), 0o600); err != nil {
+	if err := fsutil.WriteFileAtomic(filepath.Join(dir, coordinator.RestoreMarker), []byte(strings.Join(r.cfg.sources(), " ")+"\n"), 0o600); err != nil {
 		return done, err
 	}
 	early, _ := fs.Glob(os.DirFS(dir), begun) // the pattern is valid
@@ -308,7 +323,7 @@ func (r *restorer) write(ctx context.Context) (done Result, err error) {
 	return Result{
 		Node: id.Node, Cluster: id.Cluster, Manifest: r.manifest, State: r.state.Digest(), Members: r.members,
 		NewFingerprint: r.known == nil && len(r.pins()) > 0, URL: members.BaseURL(id.URL), Missing: r.missing.Lines(),
-		Unconfirmed: r.state.Cluster().Unconfirmed,
+		Survivor: id.Survivor, Unconfirmed: r.state.Cluster().Unconfirmed,
 	}, fsutil.SyncDir(dir)
 }
 
