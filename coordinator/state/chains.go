@@ -171,6 +171,7 @@ func (c *SubmitChain) apply(s *State) Answer {
 		}
 		chain.MaxRounds += max(step.Rounds, 1)
 	}
+	s.cluster.HasPrivate = s.cluster.HasPrivate || chain.Access != nil // even before its first round
 	s.Chains.add(chain, spec.Steps)
 	return Answer{Job: chain.ID}
 }
