@@ -11,6 +11,7 @@ func TestLoopsThatRunForAGivenTimeAreFound(t *testing.T) {
 		"while time.time() - began < 2: n += 1":                            true,
 		"spent = 0\nwhile spent < 60:\n  spent = perf_counter() - began":   true,
 		"for x in xs:\n  if time.monotonic() > end: break":                 true,
+		"while sim.time() < 100: sim.step()":                               false,
 		"while time.time() < end: time.sleep(1)":                           false,
 		"for x in xs:\n  if time.time() - shown > 5: print(x)":             false,
 		"day = datetime.now()\nwhile day < end: day += timedelta(days=1)":  false,

@@ -22,6 +22,7 @@ NATIVE = re.compile(
 LONG_DOUBLES = ("longdouble", "clongdouble", "float128", "complex256")
 
 CLOCK = re.compile(r"(time|perf_counter|monotonic|process_time)(_ns)?|(default_)?timer|(utc)?now")
+CLOCK_OWNERS: list[list[str]] = [[], ["time"], ["timeit"], ["datetime"]]  # sim.time() is a simulation's own time
 TIME_LIMIT = re.compile(r"(?i)time_?(limit|budget)|max_?time_in_seconds|maxtime")
 POOL = re.compile(r"(Thread|Process|Processing)?Pool(Executor)?|Parallel")
 GLOBAL_DRAW = re.compile(r"(numpy\.)?random\.(?!seed$|[gs]et_?state$|default_rng$)[a-z_]+")
@@ -127,8 +128,10 @@ def is_budget(source: Source, comparison: ast.AST) -> bool:
             loop = source.parents[loop]
     if not isinstance(loop, (ast.While, ast.For)):
         return False
-    calls = [last_name(node) for node in ast.walk(loop) if isinstance(node, ast.Call)]
-    return "sleep" not in calls and any(map(CLOCK.fullmatch, calls))
+    calls = [node for node in ast.walk(loop) if isinstance(node, ast.Call)]
+    clocks = [source.full_name(call.func) for call in calls if CLOCK.fullmatch(last_name(call))]
+    is_real = any(name.split(".")[-2:-1] in CLOCK_OWNERS for name in clocks)
+    return is_real and "sleep" not in map(last_name, calls)
 
 
 def draws_unseeded(sources: list[Source]) -> bool:

@@ -25,13 +25,15 @@ def _called(node: ast.AST) -> str:
     return str(getattr(function, "attr", None) or getattr(function, "id", ""))
 
 
+def _reads_clock(node: ast.AST) -> bool:
+    if not isinstance(node, ast.Call) or node.args or not CLOCK.fullmatch(_called(node)):
+        return False
+    owner = ast.unparse(node.func).split(".")[-2:-1]  # sim.time() is a simulation's own time
+    return owner in ([], ["time"], ["timeit"], ["datetime"])
+
+
 def _is_timed(expression: ast.AST, times: set[str]) -> bool:
-    return any(
-        node.id in times
-        if isinstance(node, ast.Name)
-        else CLOCK.fullmatch(_called(node)) and not getattr(node, "args", ())
-        for node in ast.walk(expression)
-    )
+    return any(node.id in times if isinstance(node, ast.Name) else _reads_clock(node) for node in ast.walk(expression))
 
 
 def _ends_by_time(loop: ast.While | ast.For) -> bool:
