@@ -181,6 +181,7 @@ func (t *splitTest[T]) mismatch(d *join.Difference, items int) error {
 	}
 	return t.fail("split", "the parts of %s would not give the result of the whole. With %s, %s\nTo fix this:%s\n"+
 		"  * Sort, count, number and deduplicate after gathering, not in the program. Seed random numbers for each item.\n"+
+		"  * If the file is a log, print it instead, or give it the ending .log.\n"+
 		"  * If each task should have results of its own, use split.lines or an input column in a job file.",
 		t.whole.name, sample, d.Text, t.remedies())
 }

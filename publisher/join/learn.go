@@ -160,9 +160,10 @@ func (t Test) compare(name string, write func(*bytes.Buffer, [][]byte) error) *D
 		texts = append(texts, lines(name, b.Bytes()))
 	}
 	got, want := texts[0], texts[1]
-	random := firstRandomField(texts[1:])
+	isRandom := randomFields(texts[1:])
+	matters := func(field int) bool { return !isRandom(field) }
 	for k := range max(len(got), len(want)) {
-		if k >= min(len(got), len(want)) || firstDifference(got[k], want[k]) < random {
+		if k >= min(len(got), len(want)) || slices.ContainsFunc(differences(got[k], want[k]), matters) {
 			return &Difference{line: k + 1, Text: fmt.Sprintf(" differs in line %d:\n    whole:  %s\n    joined: %s", k+1, show(want, k, got), show(got, k, want))}
 		}
 	}

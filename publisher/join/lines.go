@@ -48,40 +48,61 @@ func at(list []string, k int) string {
 	return ""
 }
 
-// firstRandomField returns the first field of a line that differs among several runs, or math.MaxInt if none does. Random text
-// may have any number of fields, so those behind it cannot be compared either.
-func firstRandomField(runs [][]string) int {
-	first := math.MaxInt
+// randomFields returns a function that tells which fields of a line differ among several runs. If the number of fields is
+// random too, nothing behind the first of them can be compared.
+func randomFields(runs [][]string) func(field int) bool {
+	random, from := map[int]bool{}, math.MaxInt
 	for _, run := range runs[1:] {
 		for k, line := range run {
-			first = min(first, firstDifference(line, at(runs[0], k)))
+			other := at(runs[0], k)
+			differing := differences(line, other)
+			for _, field := range differing {
+				random[field] = true
+			}
+			if len(differing) > 0 && len(fields(line)) != len(fields(other)) {
+				from = min(from, differing[0])
+			}
 		}
 	}
-	return first
+	return func(field int) bool { return random[field] || field >= from }
 }
 
-// firstDifference returns the first field in which two lines differ by more than rounding, or math.MaxInt.
-func firstDifference(a, b string) int {
+// A long line is taken for a vector, whose small components have the absolute errors of its large ones.
+const (
+	vectorFields = 32
+	vectorError  = 1e-5
+)
+
+// differences returns the fields in which two lines differ by more than rounding.
+func differences(a, b string) (differing []int) {
 	if a == b {
-		return math.MaxInt
+		return nil
 	}
-	x, y := fields(a), fields(b)
+	x, y, slack := fields(a), fields(b), 0.
+	if len(x) >= vectorFields {
+		slack = vectorError
+	}
 	for k := range max(len(x), len(y)) {
-		if at(x, k) != at(y, k) && !sameNumber(at(x, k), at(y, k)) {
-			return k
+		if at(x, k) != at(y, k) && !sameNumber(at(x, k), at(y, k), slack) {
+			differing = append(differing, k)
 		}
 	}
-	return math.MaxInt
+	return differing
 }
 
 // sameNumber reports whether two fields are numbers that differ only by rounding: by the errors of float32 arithmetic,
 // and by one in the last digit that was printed. Integers must be equal.
-func sameNumber(a, b string) bool {
+func sameNumber(a, b string, slack float64) bool {
 	x, errX := strconv.ParseFloat(a, 64)
 	y, errY := strconv.ParseFloat(b, 64)
-	_, decimalsA, _ := strings.Cut(a, ".")
-	_, decimalsB, _ := strings.Cut(b, ".")
-	decimals := max(len(decimalsA), len(decimalsB))
-	tolerance := 1e-5*(1+math.Abs(min(x, y))) + math.Pow10(-max(2, decimals))
-	return errX == nil && errY == nil && strings.ContainsAny(a+b, ".e") && math.Abs(x-y) <= tolerance && !math.IsInf(x-y, 0)
+	tolerance := slack + 1e-5*math.Abs(min(x, y)) + 1.5*min(lastDigit(a), lastDigit(b))
+	return errX == nil && errY == nil && strings.ContainsAny(a+b, ".eE") && math.Abs(x-y) <= tolerance && !math.IsInf(x-y, 0)
+}
+
+// lastDigit returns the value of a number's last digit. Trailing zeros may be missing, so it assumes at least two decimals.
+func lastDigit(number string) float64 {
+	mantissa, exponent, _ := strings.Cut(strings.ToLower(number), "e")
+	_, decimals, _ := strings.Cut(mantissa, ".")
+	power, _ := strconv.Atoi(exponent) // 0 if there is none
+	return math.Pow10(power - max(2, len(decimals)))
 }
