@@ -29,7 +29,8 @@ func IsJobFile(path string) bool {
 
 // continueFlags are shared by the commands that add a job to a sweep.
 type continueFlags struct {
-	Watch bool `help:"Watch the new job until it ends."`
+	Watch  bool `help:"Watch the new job until it ends."`
+	Public bool `help:"Let everyone read the new program and inputs. This is needed if the job is public." rare:""`
 	cli.EnvironmentFlags
 	cli.LimitFlags
 	cli.YesFlag
@@ -102,9 +103,13 @@ func (f *continueFlags) planJob(a *app, file *publisher.JobFile) (*publisher.Pla
 }
 
 // passOnPrivacy makes a job as private as the sweep that it continues, unless its own file names volunteers.
-func (sw *sweep) passOnPrivacy(spec *task.JobSpec) error {
+func (sw *sweep) passOnPrivacy(p *publisher.Plan) error {
+	spec := &p.Spec
 	if asked := spec.Private != nil && spec.Private.Salt.IsZero(); asked && !sw.first.Hidden() {
 		return terminal.Usagef("job %s is public, so a private job cannot continue it; submit that as a new job", sw.first.Job)
+	}
+	if bringsFiles := len(p.Versions) > 0; bringsFiles && !p.Public && !sw.first.Hidden() {
+		return terminal.Usagef("job %s is public, so everyone could read the files that you add to it; agree with --public, or submit a new job", sw.first.Job)
 	}
 	if !spec.Private.Restricted() {
 		spec.Private = sw.Jobs[0].Spec.Private
@@ -127,7 +132,8 @@ func (f *continueFlags) submit(a *app, s *cli.Session, sw *sweep, plans []*publi
 	}
 	tasks := uint64(0)
 	for _, p := range plans {
-		err := cmp.Or(f.ChangeLimits(&p.Spec.Limits), sw.passOnPrivacy(&p.Spec))
+		p.Public = p.Public || f.Public
+		err := cmp.Or(f.ChangeLimits(&p.Spec.Limits), sw.passOnPrivacy(p))
 		p.Spec.Setup = p.Spec.Setup.WithMemory(p.Spec.Limits.Memory)
 		if err := cmp.Or(err, p.Spec.Validate()); err != nil {
 			return err

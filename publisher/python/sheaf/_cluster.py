@@ -394,6 +394,8 @@ class Cluster(Executor):
         shown, id = keys.pop("progress", True), keys.pop("out", str(job.folder / "results"))
         if "gather" in keys and isinstance(job, RoundsJob):
             raise TypeError("gather does not apply to rounds; use out, or run: sheaf job fetch JOB --gather DIR")
+        if self._server and not keys.get("public"):
+            keys.setdefault("private", True)  # an older sheaf program would publish the job
         file = job.write(keys)
         if self._server:
             runtime: dict[str, Any] = {"native": True} if job.native else {"stack": sorted(job.luggage.modules.stack)}
