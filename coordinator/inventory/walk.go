@@ -131,7 +131,11 @@ func WalkLive(ctx context.Context, node Node, lib Library) error {
 		}
 	}
 	for _, spec := range steps {
-		if err := w.forJob(spec).inputs(ctx, spec, fmt.Sprintf("chain step %s: ", spec.Name), false); err != nil {
+		name := spec.Name
+		if spec.Private != nil { // everyone can see what is lost
+			name = "(private)"
+		}
+		if err := w.forJob(spec).inputs(ctx, spec, fmt.Sprintf("chain step %s: ", name), false); err != nil {
 			return err
 		}
 	}

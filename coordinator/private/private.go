@@ -48,6 +48,7 @@ type Files struct {
 	store    Outputs
 	tasks    TaskMaker
 	indexed  lru.Cache[task.JobID, map[task.Digest]bool] // the files that each job's index leads to
+	found    lru.Cache[task.Digest, task.JobID]          // where each file was last found, since it is read in many parts
 	searches *semaphore.Weighted
 	public   *semaphore.Weighted // searches for strangers, which must not keep accounts waiting
 }
@@ -55,19 +56,39 @@ type Files struct {
 const (
 	maxSearches = 2 // at a time, since each may go through all private jobs
 	searchWait  = 5 * time.Second
-	maxIndexed  = 1 << 20  // digests in the cache
+	maxIndexed  = 1 << 20 // digests in the cache
+	maxFound    = 1 << 16
 	maxPage     = 64 << 20 // bytes of an index's list, or of a page
 )
 
 // New returns a Files.
 func New(node Node, outputs Outputs, tasks TaskMaker) *Files {
 	f := &Files{node: node, store: outputs, tasks: tasks, searches: semaphore.NewWeighted(maxSearches), public: semaphore.NewWeighted(1)}
-	f.indexed.Capacity = maxIndexed
+	f.indexed.Capacity, f.found.Capacity = maxIndexed, maxFound
 	return f
 }
 
 // MayRead reports whether a file belongs to a private job that the reader may see. The zero key stands for the public.
-func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest) (found bool, _ error) {
+func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest) (may bool, _ error) {
+	if job, ok := f.found.Get(digest); ok {
+		f.node.View(func(v *state.State) {
+			n, ok := v.JobByID(job)
+			may = ok && !v.Forgotten(n) && v.MayRead(n, reader)
+		})
+	}
+	if may {
+		return true, nil
+	}
+	job, err := f.search(ctx, reader, digest)
+	if job.IsZero() {
+		return false, err
+	}
+	f.found.Put(digest, job, 1)
+	return true, nil
+}
+
+// search returns a job that has the file and that the reader may see, or the zero ID.
+func (f *Files) search(ctx context.Context, reader task.Key, digest task.Digest) (job task.JobID, _ error) {
 	turns := f.public
 	f.node.View(func(v *state.State) {
 		_, isAccount := v.AccountByKey(reader)
@@ -78,15 +99,14 @@ func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest
 	waiting, cancel := context.WithTimeout(ctx, searchWait)
 	defer cancel()
 	if turns.Acquire(waiting, 1) != nil {
-		return false, fmt.Errorf("%w: the leader is busy with other private files", storage.ErrUnavailable)
+		return job, fmt.Errorf("%w: the leader is busy with other private files", storage.ErrUnavailable)
 	}
 	defer turns.Release(1)
 	var ids []task.JobID
 	var splits []*task.JobSpec
-	check := func(d task.Digest) { found = found || d == digest }
 	f.node.View(func(v *state.State) {
 		for _, n := range slices.Backward(slices.Collect(v.Work.PrivateJobs())) { // most reads are of recent jobs
-			if found {
+			if !job.IsZero() {
 				return
 			}
 			if v.Forgotten(n) || !v.MayRead(n, reader) {
@@ -95,6 +115,11 @@ func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest
 			j, spec := v.Job(n)
 			if spec.IsPublicFile(digest) {
 				continue
+			}
+			check := func(d task.Digest) {
+				if d == digest {
+					job = j.ID
+				}
 			}
 			state.JobPrograms(spec, check)
 			state.InputDigests(spec, check)
@@ -106,14 +131,16 @@ func (f *Files) MayRead(ctx context.Context, reader task.Key, digest task.Digest
 			}
 		}
 	})
-	for i := 0; i < len(splits) && !found; i++ {
+	for i := 0; i < len(splits) && job.IsZero(); i++ {
 		files, err := f.filesOf(ctx, ids[i], splits[i])
 		if err != nil && !storage.IsMissingOrDamaged(err) { // the inputs of a finished job may be gone
-			return false, err
+			return job, err
 		}
-		found = files[digest]
+		if files[digest] {
+			job = ids[i]
+		}
 	}
-	return found, nil
+	return job, nil
 }
 
 // filesOf returns the index of a job's split, its pages, and the files that those name.

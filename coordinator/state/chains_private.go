@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
@@ -19,7 +20,8 @@ func (s *Chains) Hidden(n ChainNumber) bool {
 // MayReadChain is MayRead for a chain.
 func (s *State) MayReadChain(n ChainNumber, reader task.Key) bool {
 	chain := s.Chains.At(n)
-	return !s.Chains.Hidden(n) || s.isReader(reader, chain.Account, chain.Access)
+	isPublic := !s.Chains.Hidden(n) && !s.cluster.Restricts(reader)
+	return isPublic || s.isReader(reader, chain.Account, cmp.Or(chain.Access, &Access{}))
 }
 
 // PlaceFor is like Chains.PlaceOf, but names the first chain that the reader may see.
@@ -69,6 +71,11 @@ func (c *ShareJob) shareChain(s *State, n ChainNumber) Answer {
 
 func (s *Chains) setAccess(n ChainNumber, access *Access) {
 	s.chains.Edit(n).Access = access
+	s.updateRounds(n)
+}
+
+// updateRounds must follow every change to a private chain's access, and its deletion.
+func (s *Chains) updateRounds(n ChainNumber) {
 	for step := range s.Steps(n) {
 		for round := range s.Rounds(step) {
 			s.passOnAccess(round.Job)
@@ -76,12 +83,16 @@ func (s *Chains) setAccess(n ChainNumber, access *Access) {
 	}
 }
 
-// passOnAccess updates a job's access from the private chains that use it.
+// passOnAccess updates a job's access from the private chains that still use it.
 func (s *Chains) passOnAccess(job task.JobNumber) {
 	var readers []task.Key
 	var opens task.Millis
 	for _, place := range s.uses[job] {
-		access := s.chainOf(s.rounds.At(place).Step).Access
+		chain := s.chainOf(s.rounds.At(place).Step)
+		if chain.Retention.Forgotten != 0 {
+			continue
+		}
+		access := chain.Access
 		for _, key := range access.Readers {
 			if !slices.Contains(readers, key) {
 				readers = append(readers, key)

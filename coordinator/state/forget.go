@@ -141,6 +141,9 @@ func (s *State) forget(h Holding) {
 	jobs := s.OwnJobs(h)
 	if h.IsChain {
 		s.Chains.retain(h.Chain, r)
+		if s.Chains.Hidden(h.Chain) {
+			s.Chains.updateRounds(h.Chain)
+		}
 	}
 	s.Log.add(&protocol.AnnouncedForget{Job: h.ID, Cause: r.Cause, By: r.By})
 	for _, n := range jobs {

@@ -1,6 +1,7 @@
 package views
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -48,8 +49,8 @@ func ChainRow(v *state.State, n state.ChainNumber, reader task.Key) protocol.Job
 		out.Chain.MaxRounds = out.Chain.Rounds
 	}
 	addRetention(v, &out, reader)
-	if c.Access != nil {
-		return withPrivacy(out, c.Access, v.Chains.Hidden(n), v.MayReadChain(n, reader), reader)
+	if mayRead := v.MayReadChain(n, reader); c.Access != nil || !mayRead {
+		return withPrivacy(out, cmp.Or(c.Access, &state.Access{}), v.Chains.Hidden(n), mayRead, reader)
 	}
 	return out
 }

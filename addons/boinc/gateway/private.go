@@ -19,15 +19,22 @@ import (
 // access says how a client gets a job's files.
 type access struct {
 	private bool
-	until   task.Millis
+	until   task.Millis // in service time, so that an outage extends it like a deadline
 }
 
 // linkDeadline returns when the links in a reply expire. Several jobs can share a file, so that is the latest deadline.
-func linkDeadline(reply *protocol.ExchangeReply) (until task.Millis) {
+func (s *Server) linkDeadline(reply *protocol.ExchangeReply) task.Millis {
+	var longest uint64
 	for i := range reply.Attempts {
-		until = max(until, reply.Time+task.Millis(reply.Attempts[i].DeadlineMillis))
+		longest = max(longest, reply.Attempts[i].DeadlineMillis)
 	}
-	return until
+	return s.serviceTime() + task.Millis(longest)
+}
+
+func (s *Server) serviceTime() task.Millis {
+	now := s.Node.Now()
+	s.Node.View(func(st *state.State) { now = st.ServiceTime(now) })
+	return now
 }
 
 func (s *Server) store(a access) blobs.Part {
@@ -56,5 +63,5 @@ func (s *Server) accessOf(r *http.Request, f formats.File) (access, bool) {
 	}
 	until, err := strconv.ParseInt(r.PathValue("until"), 10, 64)
 	a := access{private: true, until: task.Millis(until)}
-	return a, err == nil && s.Node.Now() < a.until && hmac.Equal([]byte(r.URL.Path), []byte("/"+s.link(f, a)))
+	return a, err == nil && s.serviceTime() < a.until && hmac.Equal([]byte(r.URL.Path), []byte("/"+s.link(f, a)))
 }

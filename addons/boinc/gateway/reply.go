@@ -72,11 +72,11 @@ func (s *Server) reply(ctx context.Context, c *contact, answer *protocol.Exchang
 		x.verbatim("code_sign_key_signature", string(endorsed))
 	}
 	if len(jobs) > 0 && c.application != nil {
-		if err := s.writeJobs(ctx, x, c, jobs, bases, answer.Time, linkDeadline(answer)); err != nil {
+		if err := s.writeJobs(ctx, x, c, jobs, bases, answer.Time, s.linkDeadline(answer)); err != nil {
 			return nil, err
 		}
 	}
-	err := s.writeAppJobs(ctx, x, c, own, bases, answer.Time, linkDeadline(answer))
+	err := s.writeAppJobs(ctx, x, c, own, bases, answer.Time, s.linkDeadline(answer))
 	x.close("scheduler_reply")
 	return x, err
 }
