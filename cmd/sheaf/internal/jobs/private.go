@@ -80,9 +80,12 @@ func showPrivacy(a *app, s *cli.Session, j protocol.JobView) {
 	case p.Published:
 		a.Say("Job %s has been public since %s UTC. sheaf job fetch checks its results against their commitment in the public log.", j.Job, terminal.DateText(p.Opens))
 		return
+	case p.Withheld && j.Forgotten():
+		a.Say("Job %s of project %s was private, and has been forgotten. Its name and results are deleted.", j.Job, j.Project)
+		return
 	case p.Withheld:
 		a.Say("Job %s of project %s is private. It is %s.", j.Job, j.Project, j.StateText())
-		if _, err := s.EnsureKey(); err == nil && !j.Forgotten() {
+		if _, err := s.EnsureKey(); err == nil {
 			a.Say("To let you read it, its owner can run: sheaf job share %s %s", j.Job, protocol.PublicKey(s.Key))
 		}
 	case !s.Owns(j):
