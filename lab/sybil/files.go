@@ -17,6 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/httpapi"
 	"github.com/sheafgrid/sheaf/coordinator/requests"
 	"github.com/sheafgrid/sheaf/coordinator/uploads"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/lab/memory"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -103,7 +104,7 @@ func newCounter(ctx context.Context) (*counter, error) {
 	}
 	c := &counter{node: n, disk: disk{blobs}}
 	c.server = httpapi.New(httpapi.Config{
-		Requests: requests.New(requests.Config{Cluster: clusterID, Node: n, Members: alone{}, Public: c.disk, Refusal: protocol.AsError}),
+		Requests: requests.New(requests.Config{Lifetime: ctx, Cluster: clusterID, Node: n, Members: alone{}, Public: c.disk, Refusal: protocol.AsError}),
 		Uploads: uploads.New(uploads.Config{
 			Cluster: clusterID, Node: n, Public: uploads.Area{Store: c.disk}, Spare: c.disk.spare,
 			Network: func(*http.Request) netip.Prefix { return netip.Prefix{} }, Logger: slog.New(slog.DiscardHandler),
@@ -166,9 +167,13 @@ func (c *counter) submit(ctx context.Context, by guest, spec *task.JobSpec) erro
 	return c.ask(ctx, http.MethodPost, protocol.PathRequests, http.Header{}, e.Encode())
 }
 
+func lines(size int) []byte {
+	return bytes.Repeat(append(bytes.Repeat([]byte{'x'}, 1023), '\n'), size/1024)
+}
+
 // jobOfLines stores a file of some size, and returns a job that is split by its lines.
 func (c *counter) jobOfLines(ctx context.Context, size int) (*task.JobSpec, error) {
-	file := bytes.Repeat(append(bytes.Repeat([]byte{'x'}, 1023), '\n'), size/1024)
+	file := lines(size)
 	index, err := publisher.BuildLineIndex(ctx, bytes.NewReader(file), 1024, func(page []byte) error { return c.store(ctx, page) })
 	if err != nil {
 		return nil, err
@@ -193,34 +198,41 @@ func median(do func(i int) error) (time.Duration, error) {
 }
 
 // submissions is how long a newcomer's submission of a small file takes, while ten others submit large ones, each two at
-// a time.
+// a time. The leader remembers the files that have passed, so the newcomer's are all new, and the others' are wrong at the end.
 func submissions(ctx context.Context, attacked bool) (time.Duration, error) {
-	c, err := newCounter(ctx)
-	if err != nil {
-		return 0, err
-	}
-	small, err := c.jobOfLines(ctx, 512<<10)
-	if err != nil {
-		return 0, err
-	}
+	defer time.Sleep(perWrite) // the leader's checks outlive their requests by one read
 	var attackers sync.WaitGroup
 	defer attackers.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	if attacked {
-		large, err := c.jobOfLines(ctx, 16<<20)
-		if err != nil {
+	c, err := newCounter(ctx)
+	if err != nil {
+		return 0, err
+	}
+	var small [samples]*task.JobSpec
+	for i := range small {
+		if small[i], err = c.jobOfLines(ctx, (512+i)<<10); err != nil {
 			return 0, err
 		}
+	}
+	if attacked {
+		large, err := c.jobOfLines(ctx, 16<<20)
+		wrong := lines(16 << 20)
+		wrong[len(wrong)-2] = 'y'
+		if err := errors.Join(err, c.store(ctx, wrong)); err != nil {
+			return 0, err
+		}
+		large.Split.Lines.Blob = task.Sum(wrong)
 		for i := range 2 * guests {
 			attackers.Go(func() {
-				for c.submit(ctx, c.guests[i/2], large) == nil { // until ctx ends
+				for pace.Sleep(ctx, time.Millisecond) {
+					_ = c.submit(ctx, c.guests[i/2], large) // it is always refused
 				}
 			})
 		}
 		time.Sleep(perWrite) // they come first
 	}
-	return median(func(int) error { return c.submit(ctx, c.guests[guests], small) })
+	return median(func(i int) error { return c.submit(ctx, c.guests[guests], small[i]) })
 }
 
 // uploadTime returns how long a newcomer's upload takes after ten others have uploaded all they could, in ever smaller blobs.
