@@ -103,6 +103,7 @@ func TestReadsAsItIsTold(t *testing.T) {
 		{Reader{Columns: []string{"n", "factor*"}}, "12 2 2 3", "index,exit,n,factor1,factor2,factor3\n0,0,12,2,2,3\n"},
 		{Reader{Stdout: true}, "1\n", "index,exit,value,stdout\n0,0,1,\"1\n\"\n"},
 		{Reader{Lines: true}, "n=2\nt,v\n1,5\n2,6\n", "index,exit,n,t,v\n0,0,2,1,5\n0,0,2,2,6\n"},
+		{Reader{Lines: true}, "id,at\na,x\nb,\"y, z\"\nc,w\n", "index,exit,id,at\n0,0,a,x\n0,0,b,\"y, z\"\n0,0,c,w\n"},
 		{Reader{Lines: true}, "a=1\nb=2\na=3\nb=4\n", "index,exit,a,b\n0,0,1,2\n0,0,3,4\n"},
 		{Reader{Pattern: regexp.MustCompile(`(is|was) (?P<pi>\S+)|in (?P<s>\d+)`)}, "go\npi is 3.14\nin 3 s", "index,exit,pi,s\n0,0,3.14,3\n"},
 		{Reader{Pattern: regexp.MustCompile(`\d*`)}, "a 1\nb 2\n", "index,exit,value,skipped_lines\n0,0,2,1\n"},

@@ -69,7 +69,7 @@ func (r *record) under(header Fields, above, line string) Fields {
 		return nil
 	}
 	fields, separator := columns(line)
-	if !slices.ContainsFunc(fields, Field.isData) && (separator == ' ' || strings.Contains(line, ", ")) {
+	if !slices.ContainsFunc(fields, Field.isData) && (separator == ' ' || strings.Contains(line, ", ") && !strings.Contains(line, `"`)) {
 		return header
 	}
 	if names := headerOf(above, separator); len(names) == len(fields) && (header == nil || separator != ' ') {
