@@ -211,7 +211,7 @@ func (g *Gathering) add(job *JobFolder, i, index uint64, outputs task.OutputList
 		case known.Digest == f.Digest && ruleFor(job.Spec, f.Name) < 0:
 			known.shared = f.Size > 0
 		case known.conflict == nil && job.Spec.Part > 0:
-			known.conflict = conflict(fmt.Sprintf("tasks %d and %d each wrote it from their part of the input, and only .jsonl, .csv, .tsv, .txt and .npy files can be joined", known.first, index))
+			known.conflict = conflict(fmt.Sprintf("tasks %d and %d each wrote it from their part of the input, and only .jsonl, .csv, .tsv, .txt, .npy, FASTA and FASTQ files can be joined", known.first, index))
 		case known.conflict == nil:
 			known.conflict = conflict(fmt.Sprintf("tasks %d and %d wrote different contents; tasks cannot share or append to one file, so put the parameters in its name", known.first, index))
 		}

@@ -53,6 +53,7 @@ type splitTest[T any] struct {
 	*sample[T]
 	*planner
 	job, trial *Plan
+	isSpread   bool // first has items from all over the input
 }
 
 // run gives each run a seed of its own, as tasks have.
@@ -168,14 +169,24 @@ func (t *splitTest[T]) compare(ctx context.Context, items []T, parts []Trial, wh
 		}
 		test.Wholes = append(test.Wholes, again.files(printed))
 	}
-	if len(inputs) > 1 && maps.EqualFunc(tests[0].Wholes[0], tests[0].Parts[0], bytes.Equal) {
+	if len(inputs) == 1 || !maps.EqualFunc(tests[0].Wholes[0], tests[0].Parts[0], bytes.Equal) {
+		return nil
+	}
+	if isSummary := len(tests[0].Wholes[0]) == 0 && whole.printedLines() > 0; isSummary || t.isSpread || !t.standsAlone() {
 		return t.untested("the sample's later parts add nothing to the files")
 	}
-	return nil
+	t.first, t.isSpread = spread(t.spaced, uint64(min(len(items), len(t.spaced)))), true // a filter may match only later
+	return t.check(ctx)
 }
+
+// standsAlone reports whether each item makes sense without its neighbours. A user's chunksize may keep lines together.
+func (t *splitTest[T]) standsAlone() bool { return t.whole.perTask == 0 || join.IsTable(t.whole.name) }
 
 func (t *splitTest[T]) mismatch(d *join.Difference, items int) error {
 	sample := "its first " + terminal.Plural(items, t.whole.unit)
+	if t.isSpread {
+		sample = "a sample of " + terminal.Plural(items, t.whole.unit)
+	}
 	if d.Test > 0 {
 		sample = "two copies of " + sample
 	}

@@ -143,6 +143,9 @@ func TestSplitGivesTheWholeOrIsRefused(t *testing.T) {
 			return out
 		}
 	}
+	late := func(ids []string) []string {
+		return slices.DeleteFunc(ids, func(id string) bool { return len(id) < 4 || id < "5" })
+	}
 	number := onRows(',', 1, func(ids []string) []string { return strings.Fields(numbered("N ", len(ids))) })
 	for _, c := range []struct {
 		what, name, text, keys string
@@ -157,6 +160,10 @@ func TestSplitGivesTheWholeOrIsRefused(t *testing.T) {
 		{"tabs", "a.tsv", "id\tx\ty\n" + numbered("N\t\t\"b\nc\"\n", 50), "", onRows('\t', 1, same), ""},
 		{"gzip", "a.csv.gz", gzipped(rows), "", ids, ""},
 		{"a rare filter", "a.csv", "# a\n" + rows, "", onRows(',', 1, func([]string) []string { return nil }), "say how many lines its header has"},
+		{"a late filter", "a.csv", "id,x\n" + numbered("N,a\n", 9000), "", onRows(',', 1, late), ""},
+		{"counting late rows", "a.csv", "id,x\n" + numbered("N,a\n", 9000), "", onRows(',', 1, func(ids []string) []string {
+			return strings.Fields(numbered("N ", len(late(ids))))
+		}), "differs"},
 		{"a filter", "a.csv", rows, "split: {file: a.csv, header: 1}", onRows(',', 1, func(ids []string) []string {
 			return slices.DeleteFunc(ids, func(id string) bool { return !strings.HasSuffix(id, "0") && id != "101" })
 		}), ""},

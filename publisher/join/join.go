@@ -25,7 +25,9 @@ func (m Misfit) Error() string { return string(m) }
 func misfit(format string, args ...any) error { return Misfit(fmt.Sprintf(format, args...)) }
 
 // Can reports whether Write knows the format of a file with this name.
-func Can(name string) bool { return hasExt(name, ".jsonl", ".ndjson", ".csv", ".tsv", ".txt", ".npy") }
+func Can(name string) bool {
+	return hasExt(name, ".jsonl", ".ndjson", ".csv", ".tsv", ".txt", ".npy", ".fasta", ".fa", ".fastq", ".fq")
+}
 
 // IsTable reports whether a name is that of a CSV or TSV file.
 func IsTable(name string) bool { return hasExt(name, ".csv", ".tsv") }

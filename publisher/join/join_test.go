@@ -98,9 +98,10 @@ func TestOnlyRoundingIsForgiven(t *testing.T) {
 		name, a, b, whole string
 		same              bool
 	}{
-		{"a.csv", "1,0.1234\n", "2,1e-07\n", "1,0.1235\n2,1.1e-07\n", true},
+		{"a.csv", "1,0.1234\n", "2,1e-07\n", "1,0.1235\n2,1.01e-07\n", true},
+		{"a.csv", "1,0.1234\n", "2,1e-07\n", "1,0.1234\n2,1.1e-07\n", false},
 		{"a.jsonl", `{"v":[2.5000001]}`, `{"v":[3]}`, `{"v":[2.5]}` + "\n" + `{"v":[3.0]}`, true},
-		{"a.npy", floats(1), floats(0), floats(1.000001, 1e-7), true},
+		{"a.npy", floats(1), floats(1e-7), floats(1.000001, 1.000001e-7), true},
 		{"a.npy", floats(1), floats(0.5), floats(1, 0.25), false},
 		{"a.npy", floats(1), floats(2), floats(1), false},
 		{"a.csv", "1,0.1\n", "2,0.3\n", "1,0.1\n2,0.2\n", false},
