@@ -256,7 +256,9 @@ func (a *Account) provide(ctx context.Context, project string, blobs *[]publishe
 		}
 		_, err = a.publish(ctx, project, v.App, v.Program, meter, !isPublic(jobs, v.Program))
 		if protocol.HasCode(err, protocol.CodeConflict) { // a job names the program itself, so it does with the other name
-			say("The program for app %s is already published in project %s under a different name, and keeps that name.", v.App, project)
+			if jobs[0].Private == nil { // a private job's app has no name of its own
+				say("The program for app %s is already published in project %s under a different name, and keeps that name.", v.App, project)
+			}
 		} else if err != nil {
 			return err
 		}
