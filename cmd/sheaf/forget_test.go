@@ -241,7 +241,7 @@ func TestForgottenJobsLeaveBucketAndMirror(t *testing.T) {
 	input := storagetest.Random(5<<20, 1)
 	must(errors.Join(os.WriteFile(filepath.Join(dir, "input"), input, 0o644), os.WriteFile(filepath.Join(dir, "noise.wasm"), kernels.Noise(), 0o644),
 		os.WriteFile(filepath.Join(dir, "job.yaml"), []byte("name: noise\nprogram: noise.wasm\ninputs: [input]\nsplit: {range: {to: 1, step: 1}}\n"), 0o644)))
-	sheaf("job", "submit", dir)
+	sheaf("job", "submit", dir, "--public")
 	m, err := mirror.Open(mirror.Config{
 		Dir: filepath.Join(dir, "mirror"), Space: mirror.MinSpace, Source: mirror.NewCluster(n.remote(&counting{bytes: map[string]int64{}})), Logger: slog.New(slog.DiscardHandler),
 	})

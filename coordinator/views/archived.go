@@ -35,7 +35,7 @@ func Record(v *state.State, id task.JobID) (r archive.Record, err error) {
 		view = ChainRow(v, h.Chain, task.Key{})
 	} else if h.IsChain {
 		view, r.Spec = chainView(v, h.Chain, publisher, &Census{}), protocol.EncodeChain(v.Chains.Spec(h.Chain))
-		r.Row, err = json.Marshal(ChainRow(v, h.Chain, task.Key{}))
+		r.Row, err = json.Marshal(ChainRow(v, h.Chain, publisher))
 	} else if v.Work.Hidden(h.Job) { // likewise
 		view = Job(v, h.Job, task.Key{}, &Census{})
 	} else {
@@ -118,6 +118,9 @@ func (s *Reader) refresh(stored []byte, reader task.Key) (out protocol.JobView, 
 	}
 	if out.Sample.Checked() { // earlier releases stored every matching sample as certified
 		out.Sample.Grade()
+	}
+	if out.Private != nil && reader != out.Publisher {
+		out.Private.Readers = nil
 	}
 	s.Node.View(func(v *state.State) {
 		out.Class, out.Reason = v.Shares.ClassFor(out.Project, 0), visibleReason(v, out.Reason, out.Publisher, reader)

@@ -303,7 +303,7 @@ func TestAChainStopsWhenItsPublisherMayNoLongerPublish(t *testing.T) {
 		defer c.Stop()
 		id := p.SubmitChain(step(t, "long", "x", "", 1000))
 		c.Operator().Do(protocol.PurposeSetPublishers, protocol.SetPublishers{})
-		if v := work(t, c, id, hosts, nil); v.State != "stopped" || v.Chain.Rounds > 1 || !strings.Contains(v.Helps, "operator") {
+		if v := work(t, c, id, hosts, nil); v.State != "stopped" || v.Chain.Rounds > 1 || !strings.Contains(v.Helps, "may still submit jobs") {
 			t.Errorf("it is %s after %d rounds: %s", v.State, v.Chain.Rounds, v.Helps)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/task"
@@ -35,6 +37,7 @@ func TestASharedInputIsDownloadedOnce(t *testing.T) {
 			close(started)
 		}
 		<-finish
+		w.Header().Set(protocol.HeaderSize, strconv.Itoa(len(input)))
 		w.Write(input)
 	}))
 	defer server.Close()
