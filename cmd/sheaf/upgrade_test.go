@@ -254,7 +254,11 @@ func TestOldAndNewProgramsMeet(t *testing.T) {
 	submitFile := func(file, program string, by *processes.Process) task.JobID {
 		t.Helper()
 		f.Binary = program
-		last, err := f.Command(t.Context(), "job", "submit", file, "--json", "--server", by.URL, "--account", "publisher.key")
+		args := []string{"job", "submit", file, "--json", "--server", by.URL, "--account", "publisher.key"}
+		if program == self { // releases have no private jobs
+			args = append(args, "--public")
+		}
+		last, err := f.Command(t.Context(), args...)
 		var v struct{ Job task.JobID }
 		if err != nil || json.Unmarshal(last, &v) != nil {
 			t.Fatalf("%v: %s", err, last)
@@ -264,6 +268,7 @@ func TestOldAndNewProgramsMeet(t *testing.T) {
 	// Releases do not know the key columns, which this program must leave out until the cluster has version 4.
 	named, _ := os.ReadFile(filepath.Join(f.Dir, volunteersJob))
 	unnamed, _, _ := strings.Cut(string(named), "columns:")
+	unnamed = strings.Replace(unnamed, "\npublic:", "\n# public:", 1) // their jobs are public anyway
 	jobFiles := map[string]string{self: volunteersJob, old: "examples/means/released.yaml"}
 	if err := os.WriteFile(filepath.Join(f.Dir, jobFiles[old]), []byte(unnamed), 0o600); err != nil {
 		t.Fatal(err)
