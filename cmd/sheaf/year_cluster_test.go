@@ -230,7 +230,11 @@ func (y *year) submit(replicate int) *yearJob {
 	j, from := &yearJob{file: y.month.String() + ".yaml"}, numbers*int(y.month)
 	y.must(os.WriteFile(filepath.Join(y.Dir, j.file), fmt.Appendf(nil, text, from, from+numbers, replicate), 0o600))
 	var submitted struct{ Job task.JobID }
-	y.ask(&submitted, "job", "submit", j.file, "--public", "--account", scientistKey)
+	args := []string{"job", "submit", j.file, "--account", scientistKey}
+	if y.Binary == y.current { // the volunteers keep a release without private jobs
+		args = append(args, "--public")
+	}
+	y.ask(&submitted, args...)
 	j.id = submitted.Job
 	y.jobs = append(y.jobs, j)
 	return j
