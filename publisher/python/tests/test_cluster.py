@@ -16,6 +16,7 @@ import pandas
 import pytest
 
 import sheaf
+from sheaf._program import call
 
 SEEDS = int(os.environ.get("SHEAF_SEEDS", "20"))
 PATIENCE = 300 + 3 * SEEDS  # seconds
@@ -72,6 +73,10 @@ class Machines:
                 return json.load(answer)
         except OSError:
             return {}
+
+    def jobs(self):
+        """Lists the jobs as their owner sees them."""
+        return call("job", "list")
 
     def coordinator(self, name):
         way = ["--join", self.urls["n1"]] if self.urls else ["--bootstrap"]
@@ -212,7 +217,7 @@ def test_a_job_after_one_that_failed(machines):
 def test_notebook_while_the_leader_is_killed(machines):
     nbformat.write(nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(cell) for cell in CELLS]), "sweep.ipynb")
     run = machines.start("notebook", sys.executable, "-m", "nbconvert", "--execute", "--inplace", "sweep.ipynb")
-    until(lambda: run.poll() is not None or any(job["name"] == "simulate" for job in machines.get("/v1/jobs")))
+    until(lambda: run.poll() is not None or any(job["name"] == "simulate" for job in machines.jobs()))
     machines.processes[machines.get("/v1/cluster")["leader"]].kill()
     with open("notebook.log") as log:
         assert run.wait(PATIENCE) == 0, log.read()

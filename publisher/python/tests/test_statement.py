@@ -220,6 +220,7 @@ def test_every_way_of_reading_a_table(unable, tmp_path):
     assert [row.result() for row in table.rows(wait=False)] == SQUARES
     assert "<svg" in table.plot("n", "value", wait=False).svg
     assert table.done() and table.state == "done" and not table.statement.checked and repr(table)
+    call("job", "publish", table.id)
     for accepting in (connect(sample="off"), connect(account="stranger.key")):
         accepted = accepting.job(table.id)
         assert (accepted.results(), accepted.statement.state) == (SQUARES, "not_certified")

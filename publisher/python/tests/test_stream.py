@@ -111,7 +111,7 @@ def test_kills_neither_lose_nor_repeat_a_task(machines):
             if dice.random() < 0.5 and process.wait() != 0:  # as in a power cut, its command gets no time either
                 kill_lock_holder()
     assert finish() == {"calls": TRAJECTORIES * STEPS, "totals": TOTALS}
-    jobs = machines.get("/v1/jobs")
+    jobs = machines.jobs()
     assert sum(job["levels"][0]["tasks"] for job in jobs) == len(calls()) == TRAJECTORIES * STEPS
     assert len({job["name"] for job in jobs}) == len(jobs) < TRAJECTORIES * STEPS
 
@@ -136,7 +136,7 @@ def test_the_cluster_takes_a_name_only_once(machines):
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
             process.stdin.write(batch)
             assert json.loads(process.stdout.readline())["rows"][0]["values"] == {"sum": 1}
-    assert len(machines.get("/v1/jobs")) == 1
+    assert len(machines.jobs()) == 1
 
 
 def test_the_sample_comes_before_the_function(machines):
@@ -148,7 +148,7 @@ def test_the_sample_comes_before_the_function(machines):
     first = [{"n": n, "start": None} for n in range(1, 9)]
     sheaf.connect().stream("job.yaml", first, lambda r: sums.update({r["n"]: r["sum"]}), directory="s", jobs=4)
     assert sums == {n: n for n in range(1, 9)}
-    assert [job["sample"]["state"] for job in machines.get("/v1/jobs")] == ["certified"] * 4
+    assert [job["sample"]["state"] for job in machines.jobs()] == ["certified"] * 4
 
 
 @pytest.fixture
@@ -241,7 +241,7 @@ def test_colluding_liars_cannot_pass_unnoticed(machines):
 
 def test_a_cancelled_job_is_handed_on_as_failed(machines):
     with start() as process:
-        for job in until(lambda: len(jobs := machines.get("/v1/jobs")) == 3 and jobs):
+        for job in until(lambda: len(jobs := machines.jobs()) == 3 and jobs):
             subprocess.run(["sheaf", "job", "cancel", job["job"]], check=True)
         process.kill()
     machines.volunteer("a")
@@ -316,7 +316,7 @@ def test_an_invalid_task_fails_alone(machines):
     cluster = sheaf.connect(sample="off")
     cluster.stream("job.yaml", first, lambda r: errors.update({r.index: r.error}), directory="s", jobs=1)
     assert {index: bool(error) for index, error in errors.items()} == {k: k in (2, 3) for k in range(1, 7)}
-    assert sum(job["levels"][0]["tasks"] for job in machines.get("/v1/jobs")) == 4
+    assert sum(job["levels"][0]["tasks"] for job in machines.jobs()) == 4
 
 
 @pytest.mark.parametrize("value", [{1: 2}, [(1, 2)], collections.Counter()])
