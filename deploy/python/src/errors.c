@@ -198,6 +198,7 @@ static void run_in_place(const watch *w, ufunc_loop *loop, char *const *operands
 	for (long done = 0; done < n; done += BLOCK) {
 		long count = n - done < BLOCK ? n - done : BLOCK, kept_steps[4];
 		char *block[4], *kept[4];
+		__builtin_assume(w->operands >= 2);
 		for (int i = 0; i < w->operands; i++) {
 			kept[i] = block[i] = operands[i] + done * steps[i];
 			kept_steps[i] = steps[i];
@@ -263,6 +264,7 @@ static void judge_product(char type, const struct product *p, const char *a, con
 
 void sheaf_watch_loop(const watch *w, ufunc_loop *loop, char *const *operands, const long *sizes, const long *steps, void *data)
 {
+	__builtin_assume(w->operands >= 2); /* every ufunc has an input and an output */
 	const long n = sizes[0];
 	char *moving[4]; /* some loops advance these */
 	for (int i = 0; i < w->operands; i++)
