@@ -74,7 +74,7 @@ func (s *JobSpec) validatePrivacy() error {
 	case s.Private.Restricted() && !s.Private.Sites && len(s.Private.Volunteers) < s.Check.Quorum():
 		return refuse("private.volunteers: each task needs matching results from %d accounts; name that many, or lower check.replicate", s.Check.Quorum())
 	case s.Private.PublicAfter < 0 || s.Private.PublicAfter > MaxPublicAfter:
-		return refuse("public_after: expected at most 100 years")
+		return refuse("public_after: expected a positive time of at most 100 years, such as 1y")
 	}
 	return nil
 }

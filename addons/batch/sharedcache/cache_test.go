@@ -145,7 +145,7 @@ func FuzzOnlyOwnCodeIsLoaded(f *testing.F) {
 
 func TestOnlyAClosedDirectoryIsPrivate(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("permission bits say nothing on Windows")
+		t.Skip("Windows lacks Unix permission bits")
 	}
 	dir := filepath.Join(t.TempDir(), "new")
 	c := New(dir, 1<<20, slog.New(slog.DiscardHandler))
