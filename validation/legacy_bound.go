@@ -60,9 +60,6 @@ func Bootstrapping(checkers, hosts uint64) bool { return checkers*bootstrapShare
 // MayBegin reports whether a host may check others' results while too few may by their records.
 func MayBegin(tenure uint32) bool { return tenure >= beginnerTenure }
 
-// RateOf is the chance of n in m; m is not 0.
-func RateOf(n, m uint64) Rate { return Rate(min(n, m) * uint64(Always) / m) }
-
 // times is the chance that both of two things happen that do not depend on each other.
 func (r Rate) times(s Rate) Rate { return Rate(uint64(r) * uint64(s) >> 30) }
 
@@ -72,9 +69,6 @@ type Lots struct {
 	mac  hash.Hash
 	room [sha256.Size]byte
 }
-
-// KeySize is how many bytes the key of an epoch has.
-const KeySize = 32
 
 // NewLots draws with the key of an epoch.
 func NewLots(key []byte) *Lots { return &Lots{mac: hmac.New(sha256.New, key)} }
@@ -174,7 +168,7 @@ func Missed(found Rate) Results {
 }
 
 // Estimate says how many wrong results are in force that nobody has found. It is a martingale estimate, which supposes
-// nothing of how many hosts lie, how often or when (docs/reference/older-jobs.md has the proof). Each wrong result is found at
+// nothing of how many hosts lie, how often or when. Each wrong result is found at
 // once with a chance q, or else is one more that is outstanding; a host that is found takes back all W that it had
 // outstanding. Adding (1-q)/q - W for it keeps the estimate right on average, whatever hosts do.
 type Estimate struct {

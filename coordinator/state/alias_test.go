@@ -12,8 +12,7 @@ import (
 func TestAPrivateProgramIsAnnouncedOnlyOnceItIsPublic(t *testing.T) {
 	secret := task.Sum([]byte("a private program"))
 	for version, concealed := range map[uint16]bool{4: false, state.Newest: true} {
-		w := newWorld(t)
-		w.raiseTo(version)
+		w := newWorldAt(t, version)
 		mentions := func(text string) (n int) {
 			w.s.Log.Entries(0, math.MaxUint64, func(entry []byte) { n += bytes.Count(entry, []byte(text)) })
 			return n

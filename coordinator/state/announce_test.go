@@ -30,14 +30,11 @@ func (w *world) smallJobs(n int) {
 		x.Assign = append(x.Assign, state.Assignment{Stage: w.s.CurrentStage(j)})
 		release = append(release, &state.Release{Stage: w.s.CurrentStage(j)})
 	}
-	judge := &state.Judge{}
 	back := &state.Exchange{Request: w.request(host)}
-	for i, id := range w.must(x).Attempts {
+	for _, id := range w.must(x).Attempts {
 		back.Reports = append(back.Reports, result(id, 1))
-		judge.Verdicts = append(judge.Verdicts, state.Verdict{Stage: x.Assign[i].Stage, Winner: id})
 	}
 	w.must(back)
-	w.apply(judge)
 	w.apply(release...)
 	for _, a := range x.Assign {
 		seal = append(seal, w.sealing(a.Stage, 0))

@@ -203,11 +203,8 @@ func (s *Trust) removeStages(stages []task.StageID) {
 		if place := s.work.stages.At(id).Bound; place != 0 {
 			bounds = append(bounds, place)
 		}
-		for _, c := range s.work.tasks[id].cases.From(0) {
-			delete(s.caseAt, caseKey{id, c.Life})
-		}
+		s.forgetCases(id)
 		delete(s.errataOf, id)
-		s.redraw.Put(id, false)
 	}
 	for place, c := range s.errata.From(1) {
 		if s.Errata(c.Stage) == 0 {

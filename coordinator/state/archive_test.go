@@ -78,7 +78,7 @@ func (w *world) lateCommands(n task.JobNumber, stage task.StageID) {
 	}
 }
 
-// Jobs of every kind and version are archived while others run. Requests about them get the same answers afterwards.
+// Jobs of every kind are archived while others run. Requests about them get the same answers afterwards.
 func TestArchivingUnderChaos(t *testing.T) {
 	slow.Test(t)
 	kinds := map[state.StubKind]int{}
@@ -96,7 +96,6 @@ func TestArchivingUnderChaos(t *testing.T) {
 		for range 150 {
 			step()
 		}
-		c.raise()
 		var restored *state.State
 		from := 0
 		for n := range 400 {
@@ -151,7 +150,6 @@ func (w *world) archiveAndCompare(kinds map[state.StubKind]int) {
 // An erratum in a kept job must still reach the chains that read it through a forgotten chain.
 func TestAChainBetweenKeptJobsIsNotArchived(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	ids := []task.JobID{w.ended(0)}
 	for i := range 2 {
 		chain := task.Chain{Steps: []task.Step{{Name: "next", Job: *spec(1, 1), After: []task.Link{{Name: "old", Job: ids[i]}}}}}
@@ -172,7 +170,6 @@ func TestAChainBetweenKeptJobsIsNotArchived(t *testing.T) {
 func TestChainsThatShareRoundsAreArchived(t *testing.T) {
 	for _, together := range []bool{true, false} {
 		w := newWorld(t)
-		w.raise()
 		w.must(&state.Enrol{Request: w.request(key(77)), Account: key(177)})
 		chain := protocol.EncodeChain(&task.Chain{Steps: []task.Step{{Name: "train", Job: *spec(1, 1), Rounds: 2}}})
 		var ids [2]task.JobID
@@ -215,7 +212,6 @@ func TestChainsThatShareRoundsAreArchived(t *testing.T) {
 
 func TestASweepIncludesItsArchivedJobs(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	more := spec(1, 1)
 	more.Continues = w.ended(0)
 	w.ended(0)

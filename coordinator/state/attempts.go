@@ -121,15 +121,15 @@ func (s *Attempts) find(id task.AttemptID) (uint32, *Attempt) {
 type Exchange struct {
 	Request `msgpack:"q"`
 	Facts   *protocol.HostFacts `msgpack:"f,omitempty"` // when they, or the network, changed
-	Network uint32              `msgpack:"w,omitempty"` // with facts: where the host is (State.Network); 0: that says nothing
+	Network uint32              `msgpack:"w,omitempty"` // in old logs, with facts: Host.Network
 	Grams   uint16              `msgpack:"g,omitempty"` // with facts: Host.Grams
 	Reports []Report            `msgpack:"r,omitempty"`
 	Dropped []task.AttemptID    `msgpack:"d,omitempty"` // open attempts that the host does not hold any more
 	Assign  []Assignment        `msgpack:"a,omitempty"`
 	// Word decides whether what it dropped, or brought back without a result, uses up attempts.
-	Word Word `msgpack:"o,omitempty" since:"2,omit"`
+	Word Word `msgpack:"o,omitempty"`
 	// Closing marks a farewell; see Host.Closed.
-	Closing bool `msgpack:"c,omitempty" since:"3,omit"`
+	Closing bool `msgpack:"c,omitempty"`
 }
 
 // Report is how one attempt ended.
@@ -141,7 +141,7 @@ type Report struct {
 	Work    uint64           `msgpack:"w"`
 	Output  task.Digest      `msgpack:"o"`
 	Trail   task.Digest      `msgpack:"t,omitempty"` // of what its program went through, where it said so; on a majority like the outputs
-	Nonce   uint64           `msgpack:"n,omitempty"` // drawn by the host, for the lot that decides whether others check the result (T4)
+	Nonce   uint64           `msgpack:"n,omitempty"` // in old logs: the host's part of the result's lot
 	// Refuted are attempts at the same task whose results are wrong: a referee's word, who ran as much of the task as
 	// shows it, and has no result of its own.
 	Refuted []task.AttemptID `msgpack:"r,omitempty"`

@@ -66,69 +66,10 @@ func (s *ballots) earliest(t *Task) (first uint32, votes int) {
 	return first, votes
 }
 
-// leader finds the result with the most votes at a task: the slot of one of them, by how many it leads, and how many
-// there are.
-func (s *ballots) leader(stage task.StageID, i uint64) (slot uint32, lead, votes int) {
-	t := s.work.taskAt(stage, i)
-	best, second := 0, 0
-	for k := range s.votesOf(t) {
-		votes++
-		same, earlier := 0, false
-		for m := range s.votesOf(t) {
-			if s.agree(k, m) {
-				same++
-				earlier = earlier || m != k && same == 1
-			}
-		}
-		switch {
-		case earlier: // its group was counted
-		case same > best:
-			best, second, slot = same, best, k
-		default:
-			second = max(second, same)
-		}
-	}
-	return slot, best - second, votes
-}
-
-// link puts a vote behind the others of its life.
-func (s *ballots) link(slot uint32, v Vote) {
-	l := s.lives.Edit(v.Life)
-	v.Older = l.Last
-	if l.Last != 0 {
-		s.votes.Edit(l.Last).Newer = slot
-	}
-	l.Last = slot
-	s.votes.Set(slot, v)
-	s.epochs.enter(v.Epoch)
-}
-
-// unlink takes a vote out of the list of its life, before it is forgotten or void.
-func (s *ballots) unlink(slot uint32) {
-	v := s.votes.Of(slot)
-	if v.Newer != 0 {
-		s.votes.Edit(v.Newer).Older = v.Older
-	} else if l := s.lives.At(v.Life); l.Last == slot {
-		s.lives.Edit(v.Life).Last = v.Older
-	}
-	if v.Older != 0 {
-		s.votes.Edit(v.Older).Newer = v.Newer
-	}
-	w := s.votes.Edit(slot)
-	w.Newer, w.Older = 0, 0
-	s.over.Put(v.Life, s.voidable(v.Life))
-}
-
 // forgetResult drops the kind, the class, the machine and the vote of an attempt whose record goes.
 func (s *ballots) forgetResult(slot uint32) {
 	s.kinds.Forget(slot)
 	s.classes.Forget(slot)
 	s.machines.Forget(slot)
-	v := s.votes.Of(slot)
-	if v.Life == 0 {
-		return
-	}
-	s.unlink(slot)
-	s.votes.Forget(slot)
-	s.epochs.forget(v.Epoch)
+	s.forgetVote(slot)
 }

@@ -97,7 +97,7 @@ func (c *SetBan) refuse(s *State, account task.AccountID, host task.HostID) *Ref
 		return because(banTooLong)
 	case b.Reason == "" || len(b.Reason) > protocol.MaxReason:
 		return because(banNeedsReason, protocol.MaxReason)
-	case s.cluster.Role(b.Key) != protocol.RoleNone:
+	case s.cluster.listedRole(b.Key) != protocol.RoleNone:
 		return because(banOfOperator, b.Key)
 	}
 	if running := s.runningOf(account); len(running) > 0 && !c.Ban.CancelJobs {

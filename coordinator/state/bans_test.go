@@ -166,7 +166,6 @@ func moderatedWorld(t *testing.T, seed uint64) (w *world, step func()) {
 		w, step = c.world, c.step
 	} else {
 		c := newChaos(t, seed)
-		c.raise()
 		w, step = c.world, func() {
 			if c.step(); c.rnd.IntN(60) == 0 {
 				c.submitChain()

@@ -32,15 +32,15 @@ type BoincHash = [16]byte
 
 // BoincAccount is the BOINC side of an Account, which has its name, its team and whether it is listed.
 type BoincAccount struct {
-	Account task.AccountID   `msgpack:"a" since:"2"`
-	Login   BoincLogin       `msgpack:"l" since:"2"`
-	Allow   []task.ProjectID `msgpack:"p,omitempty" since:"2"` // what its owner allows (V2), rising
-	Asked   task.ProjectID   `msgpack:"q,omitempty" since:"2"` // the last project that its owner was shown; later ones wait for a yes
+	Account task.AccountID   `msgpack:"a"`
+	Login   BoincLogin       `msgpack:"l"`
+	Allow   []task.ProjectID `msgpack:"p,omitempty"` // what its owner allows (V2), rising
+	Asked   task.ProjectID   `msgpack:"q,omitempty"` // the last project that its owner was shown; later ones wait for a yes
 	// CrossProject is the id on which a person's clients agree across projects. Public is the one that statistics sites
 	// get: the MD5 of that id and the email address, so it can be renewed only when somebody logs in.
-	CrossProject BoincHash `msgpack:"c" since:"2"`
-	Public       BoincHash `msgpack:"e" since:"2"`
-	Closed       bool      `msgpack:"x,omitempty" since:"2"` // its owner has left, and all else here is erased, except Imported.Total
+	CrossProject BoincHash `msgpack:"c"`
+	Public       BoincHash `msgpack:"e"`
+	Closed       bool      `msgpack:"x,omitempty"` // its owner has left, and all else here is erased, except Imported.Total
 
 	Imported   Imported `msgpack:"i,omitempty" since:"4"`
 	HidesHosts bool     `msgpack:"h,omitempty" since:"4"` // its owner chose that on the old server
@@ -61,10 +61,10 @@ type BoincLogin struct {
 
 // BoincHost is the recent credit of a host of such an account.
 type BoincHost struct {
-	Host    task.HostID `msgpack:"h" since:"2"`
-	Day     int64       `msgpack:"d" since:"2"` // the present one, the same for all
-	Counted int64       `msgpack:"c" since:"2"` // Host.Earned when it began
-	Average int64       `msgpack:"v" since:"2"` // credit a day until then
+	Host    task.HostID `msgpack:"h"`
+	Day     int64       `msgpack:"d"` // the present one, the same for all
+	Counted int64       `msgpack:"c"` // Host.Earned when it began
+	Average int64       `msgpack:"v"` // credit a day until then
 }
 
 func (s *Boinc) rebuild() {

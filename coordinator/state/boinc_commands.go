@@ -83,7 +83,7 @@ type BoincListing struct {
 	Listed bool   `msgpack:"l,omitempty"`
 	Team   string `msgpack:"t,omitempty"` // only if it is, or was imported with that team
 
-	TeamName string `msgpack:"T,omitempty" since:"3,omit"` // see Appear
+	TeamName string `msgpack:"T,omitempty"` // see Appear
 }
 
 func (c *ChangeBoincAccount) apply(s *State) Answer { return s.Boinc.change(c) }

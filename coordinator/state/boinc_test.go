@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
@@ -67,9 +66,6 @@ func TestBoincAccountsChange(t *testing.T) {
 	}
 	if _, ok := w.s.AccountByKey(key(103)); ok {
 		t.Error("an account was made that was refused, or whose address had one")
-	}
-	if err := state.Fit(boincAccount(4), 1); !protocol.HasCode(err, protocol.CodeConflict) {
-		t.Errorf("in a cluster of version 1: %v", err)
 	}
 }
 

@@ -2,6 +2,7 @@ package state_test
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -20,37 +21,14 @@ type fleet struct {
 	made     byte
 	referees []*member
 	jobs     []task.JobNumber
-	drawn    map[place]state.Audit // how results were checked that are the first at their tasks
 
-	voided, raised, settled, released, deserted, revised, sorted, reread, refuted int
+	settled, released, revised, sorted, reread, refuted int
 }
 
 // place is a task.
 type place struct {
 	stage task.StageID
 	index uint64
-}
-
-// ratesNeverFall is I4: as long as a result is the first at its task, the rate at which its
-// lot was drawn does not fall, nor does the number of results that the task needs.
-func (c *fleet) ratesNeverFall() {
-	c.t.Helper()
-	next := map[place]state.Audit{}
-	for _, n := range c.s.ActiveJobs() {
-		stage := c.s.CurrentStage(n)
-		for i := range c.s.Stage(stage).Cursor {
-			x, ok := c.s.Trust.Audit(stage, i)
-			if !ok || x.First == 0 {
-				continue
-			}
-			at := place{stage, i}
-			if was := c.drawn[at]; was.First == x.First && was.Lot == x.Lot && (x.Rate < was.Rate || x.Need < was.Need) {
-				c.t.Fatalf("I4: task %d of stage %d was checked as %+v says, and now as %+v", i, stage, was, x)
-			}
-			next[at] = x
-		}
-	}
-	c.drawn = next
 }
 
 // member is a host, which lies with some chance.
@@ -153,7 +131,6 @@ func (c *fleet) contact(k int) {
 				value = noisy(c.rnd, value)
 			}
 			r := result(id, value)
-			r.Nonce = c.rnd.Uint64()
 			if c.rnd.IntN(100) == 0 {
 				r.Refuted = []task.AttemptID{id, 1, 2} // which only a referee may say
 			}
@@ -170,9 +147,6 @@ func (c *fleet) contact(k int) {
 			x.Assign = append(x.Assign, state.Assignment{Stage: stage, Index: c.rnd.Uint64N(c.s.Stage(stage).Count)})
 		}
 		if i, ok := c.s.Work.Waiting(stage, 0, standing); ok {
-			x.Assign = append(x.Assign, state.Assignment{Stage: stage, Index: i})
-		}
-		if i, ok := c.s.Work.Known(stage, 0, id); ok {
 			x.Assign = append(x.Assign, state.Assignment{Stage: stage, Index: i})
 		}
 	}
@@ -257,52 +231,27 @@ func (c *fleet) reviseSome() {
 
 // leadBound does some of what the leader does, in any order, and tries what may not be.
 func (c *fleet) leadBound() {
-	if c.s.Trust.Voiding() {
-		c.voided++
-	}
-	c.apply(&state.Void{Most: uint32(1 + c.rnd.IntN(5))})
 	if stage, ok := c.s.Trust.Stuck(); ok {
-		c.deserted++
-		c.drawn = nil // who is not there is not waited for
 		c.apply(&state.StopWaiting{Stage: stage, Most: uint32(1 + c.rnd.IntN(5))}, &state.StopWaiting{Stage: 999, Most: 1})
 	}
 	c.reviseSome()
-	for _, n := range append([]task.JobNumber(nil), c.s.ActiveJobs()...) {
+	for _, n := range slices.Clone(c.s.ActiveJobs()) {
 		stage := c.s.CurrentStage(n)
 		if _, spec := c.s.Job(n); c.s.StageReleased(stage) && spec.Count(c.s.Stage(stage).Level+1) > 0 {
 			c.apply(&state.OpenStage{Job: n, Level: c.s.Stage(stage).Level + 1, Index: task.Digest{1}})
 			continue
 		}
-		if !c.s.Trust.HasBound(stage) {
-			j := &state.Judge{}
-			for i, ok := c.s.Ripe(stage, 0); ok; i, ok = c.s.Ripe(stage, i+1) {
-				j.Verdicts = append(j.Verdicts, c.verdict(n, stage, i))
-			}
-			c.apply(j, &state.Release{Stage: stage})
-			continue
-		}
-		c.apply(c.comparison(stage))
-		_, redraw := c.s.Trust.NextRedraw(0)
-		c.apply(&state.Redraw{Stage: stage}, &state.Raise{Stage: stage, Chunks: []uint64{0}}, &state.Raise{Stage: 999}, &state.Redraw{Stage: 999})
-		if _, now := c.s.Trust.NextRedraw(0); now && !redraw {
-			c.raised++
-		}
-		before, open := c.s.Stage(stage).Released, c.s.Stage(stage).Cursor > 0 && c.s.Trust.Gate(stage, []uint64{0}).Open()
-		c.apply(&state.Release{Stage: stage})
-		if c.s.Stage(stage).Released > before {
+		review := &state.Review{Stage: stage, Newcomers: c.rnd.IntN(2) == 0, Single: c.rnd.IntN(10) == 0}
+		c.apply(c.comparison(stage), review, &state.Release{Stage: stage})
+		if j, _ := c.s.Job(n); j.Of == 0 && c.s.StageReleased(stage) {
 			c.released++
-			if !open {
-				c.t.Fatal("I9: a chunk was released although too many results may be wrong")
-			}
+			c.apply(&state.Rule{Request: c.request(publisher), Rule: protocol.Rule{Job: j.ID}, Final: []state.FinalResult{{Index: 0}}})
 		}
 	}
 	if c.rnd.IntN(4) == 0 {
 		if id, chunk, ok := c.s.NextSealable(0, 0); ok {
 			c.apply(c.sealing(id, chunk))
 		}
-	}
-	if c.rnd.IntN(10) == 0 {
-		c.apply(&state.NextEpoch{Epoch: c.s.Cluster().Epoch}, &state.NextEpoch{Epoch: 99})
 	}
 }
 
@@ -318,12 +267,11 @@ func TestBoundsHoldUnderChaos(t *testing.T) {
 	case testing.Short():
 		seeds, steps = 4, 600
 	}
-	voided, raised, settled, released, deserted, revised, sorted, reread, refuted := 0, 0, 0, 0, 0, 0, 0, 0, 0
+	var settled, released, revised, sorted, reread, refuted int
 	for seed := range seeds {
 		c := newCrew(t, seed)
 		for step := range steps {
 			c.step()
-			c.ratesNeverFall()
 			if t.Failed() {
 				t.Fatalf("seed %d, step %d", seed, step)
 			}
@@ -343,10 +291,10 @@ func TestBoundsHoldUnderChaos(t *testing.T) {
 		if a, b := c.s.Digest(), restored.Digest(); a != b {
 			t.Errorf("R3: seed %d: the restored replica has digest %s, the other %s", seed, b.Short(), a.Short())
 		}
-		voided, raised, settled, released, deserted = voided+c.voided, raised+c.raised, settled+c.settled, released+c.released, deserted+c.deserted
+		settled, released = settled+c.settled, released+c.released
 	}
-	t.Logf("votes were voided %d times, rates raised %d times, %d disputes settled, %d times without the referee, %d jobs released", voided, raised, settled, deserted, released)
-	if !testing.Short() && (min(voided, raised, settled, released, sorted) < 5 || min(deserted, revised, reread, refuted) == 0) {
+	t.Logf("%d disputes settled and %d refuted, %d levels released, %d comparisons, %d revisions (%d of reductions)", settled, refuted, released, sorted, revised, reread)
+	if !testing.Short() && (min(settled, released, sorted) < 5 || min(revised, reread, refuted) == 0) {
 		t.Error("too little happened to show anything")
 	}
 }

@@ -47,25 +47,25 @@ const JobStopped JobState = 4
 
 // Chain is one that was submitted.
 type Chain struct {
-	ID        task.JobID     `msgpack:"i" since:"2"`
-	Account   task.AccountID `msgpack:"a" since:"2"`
-	Project   task.ProjectID `msgpack:"p" since:"2"`
-	Name      string         `msgpack:"n" since:"2"`
-	First     StepNumber     `msgpack:"s" since:"2"`
-	Steps     StepNumber     `msgpack:"c" since:"2"` // how many follow each other from First on
-	State     JobState       `msgpack:"t" since:"2"`
-	Stop      task.Stop      `msgpack:"x" since:"2"` // with JobStopped
-	Submitted task.Millis    `msgpack:"b" since:"2"`
-	Finished  task.Millis    `msgpack:"f" since:"2"`
-	Done      StepNumber     `msgpack:"d" since:"2"` // steps
-	Rounds    uint32         `msgpack:"r" since:"2"` // that have ended
-	MaxRounds uint32         `msgpack:"m" since:"2"`
-	Reused    uint32         `msgpack:"u" since:"2"` // rounds
-	Marked    uint32         `msgpack:"k" since:"2"` // rounds
+	ID        task.JobID     `msgpack:"i"`
+	Account   task.AccountID `msgpack:"a"`
+	Project   task.ProjectID `msgpack:"p"`
+	Name      string         `msgpack:"n"`
+	First     StepNumber     `msgpack:"s"`
+	Steps     StepNumber     `msgpack:"c"` // how many follow each other from First on
+	State     JobState       `msgpack:"t"`
+	Stop      task.Stop      `msgpack:"x"` // with JobStopped
+	Submitted task.Millis    `msgpack:"b"`
+	Finished  task.Millis    `msgpack:"f"`
+	Done      StepNumber     `msgpack:"d"` // steps
+	Rounds    uint32         `msgpack:"r"` // that have ended
+	MaxRounds uint32         `msgpack:"m"`
+	Reused    uint32         `msgpack:"u"` // rounds
+	Marked    uint32         `msgpack:"k"` // rounds
 	// Reason is why an operator cancelled it.
-	Reason string `msgpack:"R,omitempty" since:"2"`
+	Reason string `msgpack:"R,omitempty"`
 	// Retention is how long the results of its rounds are kept.
-	Retention Retention `msgpack:"K,omitempty" since:"2"`
+	Retention Retention `msgpack:"K,omitempty"`
 
 	Refereeing Refereeing `msgpack:"F,omitempty" since:"4"`
 	Access     *Access    `msgpack:"A,omitempty" since:"5"` // nil if it was submitted as a public chain; replaced, but never modified
@@ -73,19 +73,19 @@ type Chain struct {
 
 // Step is one of a chain.
 type Step struct {
-	Chain ChainNumber `msgpack:"c" since:"2"`
-	Spec  []byte      `msgpack:"s,omitempty" since:"2"` // a task.Step
-	Done  bool        `msgpack:"d,omitempty" since:"2"`
+	Chain ChainNumber `msgpack:"c"`
+	Spec  []byte      `msgpack:"s,omitempty"` // a task.Step
+	Done  bool        `msgpack:"d,omitempty"`
 }
 
 // Round is one job of a step.
 type Round struct {
-	Step    StepNumber     `msgpack:"s" since:"2"`
-	Job     task.JobNumber `msgpack:"j" since:"2"`
-	Reused  bool           `msgpack:"u,omitempty" since:"2"` // the job is an earlier round's
-	Ended   bool           `msgpack:"e,omitempty" since:"2"` // the leader has read its result
-	Printed string         `msgpack:"p,omitempty" since:"2"` // protocol.RoundView.Printed
-	Marked  bool           `msgpack:"m,omitempty" since:"2"` // it went on from a result that was corrected later, directly or not
+	Step    StepNumber     `msgpack:"s"`
+	Job     task.JobNumber `msgpack:"j"`
+	Reused  bool           `msgpack:"u,omitempty"` // the job is an earlier round's
+	Ended   bool           `msgpack:"e,omitempty"` // the leader has read its result
+	Printed string         `msgpack:"p,omitempty"` // protocol.RoundView.Printed
+	Marked  bool           `msgpack:"m,omitempty"` // it went on from a result that was corrected later, directly or not
 }
 
 // stepIndex is what follows from the tables of one step.

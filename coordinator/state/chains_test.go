@@ -62,7 +62,6 @@ func TestChainsUnderChaos(t *testing.T) {
 	states, reused := map[state.JobState]int{}, uint32(0)
 	for seed := range uint64(2) {
 		c := newChaos(t, seed)
-		c.raise()
 		for n := range 300 {
 			if n%15 == 0 {
 				c.submitChain()

@@ -234,15 +234,15 @@ func (c *checker) task(stage task.StageID, i uint64, t *Task) {
 	}
 }
 
-// filtered: no convicted account has a say in a verdict that can still change (I6), and rulings are obeyed (I5).
+// filtered: no convicted account has a say in a verdict that can still change, and rulings are obeyed.
 func (c *checker) filtered(stage task.StageID, i uint64, t *Task) {
 	s, r := c.s, c.s.Work.ruling(stage, i)
 	if !s.Work.mayReopen(stage, i) {
 		return
 	}
 	for slot, a := range s.Trust.votesOf(t) {
-		c.expect(s.Trust.ConvictedAt(stage, a.Host) == nil || s.Trust.confirms(slot, r), "I6: task %d of stage %d counts the vote of a convicted account", i, stage)
-		c.expect(r == nil || !s.Trust.contradicts(slot, r), "I5: task %d of stage %d counts a result that a referee has contradicted", i, stage)
+		c.expect(s.Trust.ConvictedAt(stage, a.Host) == nil || s.Trust.confirms(slot, r), "task %d of stage %d counts the vote of a convicted account", i, stage)
+		c.expect(r == nil || !s.Trust.contradicts(slot, r), "task %d of stage %d counts a result that a referee has contradicted", i, stage)
 	}
 }
 
@@ -257,7 +257,9 @@ func (c *checker) accepted(stage task.StageID, i uint64, t *Task) {
 			}
 		} else if a.State == AttemptValid {
 			same++
-			c.expect(s.Trust.vote(slot) == s.Trust.vote(t.Accepted), "task %d of stage %d: a valid attempt differs from the accepted one", i, stage)
+			// Under the old rules, a later result with less work did not lower the work of the earlier ones.
+			alike := s.Work.jobOf(stage).Converted && s.Trust.agree(slot, t.Accepted)
+			c.expect(alike || s.Trust.vote(slot) == s.Trust.vote(t.Accepted), "task %d of stage %d: a valid attempt differs from the accepted one", i, stage)
 		}
 		if a.State == AttemptWrong && !s.Work.proved(stage) && s.Trust.ConvictedAt(stage, a.Host) == nil {
 			c.expect(!s.Trust.agree(slot, t.Accepted), "T5: task %d of stage %d: a correct attempt is marked wrong", i, stage)

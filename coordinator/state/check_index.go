@@ -48,7 +48,6 @@ func (c *checker) index() {
 	stages("earlier results to be searched", &s.Work.searching, &again.Work.searching)
 	stages("tasks for a referee", &s.Work.disputed, &again.Work.disputed)
 	stages("results to be reviewed", &t.unrevised, &u.unrevised)
-	stages("spot checks to be redrawn", &t.redraw, &u.redraw)
 }
 
 // workIndex: jobs, tasks and attempts are found where they are looked for.

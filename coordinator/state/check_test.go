@@ -8,7 +8,6 @@ func TestCheckFindsAWrongIndex(t *testing.T) {
 		"a stage to be judged": func(s *State) { s.Work.ripe.Put(1, true) },
 		"a free slot":          func(s *State) { s.Work.attempts.free.Put(7, false) },
 		"a member":             func(s *State) { s.Members.byNode["n1"] = 1 },
-		"lots to be drawn":     func(s *State) { s.Trust.redraw.Put(1, true) },
 	} {
 		s := New()
 		if err := s.Check(); err != nil {

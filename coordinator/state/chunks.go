@@ -16,8 +16,6 @@ type chunkIndex struct {
 	ripe     pages.Set[uint64] // tasks to be judged
 	soonest  task.Millis       // a time before which none of its open attempts expires
 	attempts int               // that are out
-	backlog  backlog           `owner:"Trust"` // of a stage with a bound, if it was summed since it changed last
-	summed   bool              `owner:"Trust"`
 }
 
 // stageIndex finds a stage's tasks and chunks by what is to be done with them.

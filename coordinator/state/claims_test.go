@@ -8,14 +8,6 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-func newWorldAt(t *testing.T, version uint16) *world {
-	w := newWorld(t)
-	for v := uint16(2); v <= version; v++ {
-		w.must(&state.RaiseVersion{Version: v})
-	}
-	return w
-}
-
 // expectTally checks the totals of host 1, which is alone in its account and team, in the state and in its snapshot.
 func (w *world) expectTally(when string, want protocol.Tally) {
 	w.t.Helper()
@@ -50,61 +42,62 @@ func TestT3PendingCreditIgnoresOtherResults(t *testing.T) {
 		"outvoted":         {[]other{{2, 90}, {2, 90}}, protocol.Tally{}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for version, claim := range map[uint16]int64{2: 1, 3: 90} { // version 2 cannot store claims, so it shows the minimum
-				w := newWorldAt(t, version)
-				stage := w.native(1, 2)
-				compute := func(host task.Key, o other) {
-					attempt := w.give(host, stage, 0)[0]
-					w.now += 100
-					w.report(host, worked(attempt, o.value, o.millis))
-					w.expectTally("before the release", protocol.Tally{PendingResults: 1, PendingCredit: claim})
-				}
-				compute(w.observer(), other{1, 90})
-				for i, o := range c.others {
-					compute(w.machine(byte(20+10*i), "amd64", "amd64-v3 GenuineIntel"), o)
-				}
-				w.lead()
-				w.expectTally("after the release", c.final)
+			w := newWorld(t)
+			stage := w.native(1, 2)
+			compute := func(host task.Key, o other) {
+				attempt := w.give(host, stage, 0)[0]
+				w.now += 100
+				w.report(host, worked(attempt, o.value, o.millis))
+				w.expectTally("before the release", protocol.Tally{PendingResults: 1, PendingCredit: 90})
 			}
+			compute(w.observer(), other{1, 90})
+			for i, o := range c.others {
+				compute(w.machine(byte(20+10*i), "amd64", "amd64-v3 GenuineIntel"), o)
+			}
+			w.lead()
+			w.expectTally("after the release", c.final)
 		})
 	}
 }
 
-// The worlds differ only in the nonce, which decides the draw, and in what the checkers return.
+// The worlds differ only in the attempt's number, which decides the draw, and in what the checkers return.
 func TestT3PendingCreditIgnoresSpotChecks(t *testing.T) {
 	fates := map[state.AttemptState]bool{}
-	for nonce := range uint64(16) {
-		w, s := newWorldAt(t, 3), spec(1, 1)
+	for drops := range 16 {
+		w, s := newWorld(t), spec(1, 1)
 		s.Check = task.Check{Replicate: 1, MaxAttempts: 16, Bound: task.MaxBound}
 		stage, host := w.s.CurrentStage(w.submit(s)), w.observer()
+		for range drops {
+			lost := w.give(host, stage, 0)
+			w.must(&state.Exchange{Request: w.request(host), Dropped: lost, Word: state.WordDoubted})
+		}
 		r := result(w.give(host, stage, 0)[0], 1)
-		r.Nonce = nonce
 		w.report(host, r)
 		for n := byte(20); n < 70; n += 10 {
 			w.expectTally("before the release", protocol.Tally{PendingResults: 1, PendingCredit: 5})
 			a, _ := w.s.Attempt(r.Attempt)
 			fates[a.State] = true
 			for _, attempt := range w.give(w.host(n), stage, 0) {
-				w.report(key(n), result(attempt, byte(1+nonce%2)))
+				w.report(key(n), result(attempt, byte(1+drops%2)))
 			}
 		}
 	}
-	if !fates[state.AttemptValid] || !fates[state.AttemptReported] || !fates[state.AttemptWrong] && !fates[state.AttemptVoid] {
-		t.Errorf("the result was only ever in the states %v; want accepted, drawn for a check, and refuted", fates)
+	if !fates[state.AttemptValid] || !fates[state.AttemptReported] || !fates[state.AttemptWrong] {
+		t.Errorf("the result was only ever in the states %v; want accepted, drawn for a check, and outvoted", fates)
 	}
 }
 
 func TestCancellationEndsPendingCredit(t *testing.T) {
-	for version, valid := range map[uint16]uint64{2: 0, 3: 1} { // version 2 is frozen, and does not count the result
-		w := newWorldAt(t, version)
-		n, host, other := w.submit(spec(2, 2)), w.observer(), w.host(20)
-		attempts := w.give(host, 1, 0, 1)
-		w.report(host, result(attempts[0], 1), result(attempts[1], 1), result(attempts[1], 1))
-		w.report(other, result(w.give(other, 1, 0)[0], 1))
-		w.expectTally("after a duplicate report", protocol.Tally{PendingResults: 2, PendingCredit: 10})
-		job, _ := w.s.Job(n)
-		w.must(&state.CancelJob{Request: w.request(publisher), Job: job.ID})
-		w.apply(w.sealing(1, 0))
-		w.expectTally("after the cancellation", protocol.Tally{Valid: valid, Credit: 5})
-	}
+	w := newWorld(t)
+	n := w.submit(spec(2, 2))
+	host := w.observer()
+	other := w.host(20)
+	attempts := w.give(host, 1, 0, 1)
+	w.report(host, result(attempts[0], 1), result(attempts[1], 1), result(attempts[1], 1))
+	w.report(other, result(w.give(other, 1, 0)[0], 1))
+	w.expectTally("after a duplicate report", protocol.Tally{PendingResults: 2, PendingCredit: 10})
+	job, _ := w.s.Job(n)
+	w.must(&state.CancelJob{Request: w.request(publisher), Job: job.ID})
+	w.apply(w.sealing(1, 0))
+	w.expectTally("after the cancellation", protocol.Tally{Valid: 1, Credit: 5})
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -43,31 +42,10 @@ func RequestOf(e *protocol.Envelope) Request {
 	return Request{Key: e.Key, Session: e.Session, Opened: e.Opened, Number: e.Number, Sum: e.Sum()}
 }
 
-// Judge records verdicts.
-type Judge struct {
-	Verdicts []Verdict `msgpack:"v,omitempty"`
-}
-
-func (c *Judge) apply(s *State) (_ Answer) {
-	for _, v := range c.Verdicts {
-		s.Trust.judge(v)
-	}
-	return
-}
-
-// Verdict is what validation decided of one task. Exactly one of Winner, More and Fail is set.
-type Verdict struct {
-	Stage  task.StageID   `msgpack:"s"`
-	Index  uint64         `msgpack:"i"`
-	Winner task.AttemptID `msgpack:"w,omitempty"` // a result that is right
-	More   uint8          `msgpack:"m,omitempty"` // further attempts are needed
-	Fail   FailReason     `msgpack:"f,omitempty"` // the attempts have run out
-}
-
 // kind is one of commands.
 type kind struct {
 	make  func() Command // an empty one
-	since uint16         // the version of the cluster that it came with, if that is not the first
+	since uint16         // the cluster version that it came with; see current
 }
 
 const kindExchange uint16 = 9
@@ -105,36 +83,36 @@ var kinds = map[uint16]kind{
 	37:           {make: command[Admit]},
 	38:           {make: command[Vouch]},
 	39:           {make: command[Appear]},
-	40:           {make: command[Overtake], since: 2},
-	41:           {make: command[Reuse], since: 2},
-	42:           {make: command[SubmitChain], since: 2},
-	43:           {make: command[BeginRound], since: 2},
-	44:           {make: command[EndRound], since: 2},
-	45:           {make: command[StopChain], since: 2},
-	46:           {make: command[Leap], since: 2},
-	47:           {make: command[SetOperator], since: 2},
-	48:           {make: command[ReplaceOperator], since: 2},
-	49:           {make: command[ChangePublishers], since: 2},
-	50:           {make: command[SetBan], since: 2},
-	51:           {make: command[Forget], since: 2},
-	52:           {make: command[GiveNotice], since: 2},
-	53:           {make: command[ForgetDue], since: 2},
-	59:           {make: command[CreateBoincAccount], since: 2},
-	60:           {make: command[ChangeBoincAccount], since: 2},
-	61:           {make: command[SetBoincLogin], since: 2},
-	62:           {make: command[CloseBoincAccount], since: 2},
-	63:           {make: command[SetMinClient], since: 3},
-	64:           {make: command[SetBoincApplication], since: 3},
-	65:           {make: command[SetPicture], since: 3},
-	66:           {make: command[CloseHosts], since: 3},
-	67:           {make: command[SetProfile], since: 3},
-	68:           {make: command[ChangeNews], since: 3},
-	69:           {make: command[SetProjectProfile], since: 3},
-	70:           {make: command[ChangePartners], since: 3},
-	71:           {make: command[SetClosing], since: 3},
-	72:           {make: command[AnnounceBorrowed], since: 3},
-	73:           {make: command[RecordLent], since: 3},
-	76:           {make: command[SetSite], since: 3},
+	40:           {make: command[Overtake]},
+	41:           {make: command[Reuse]},
+	42:           {make: command[SubmitChain]},
+	43:           {make: command[BeginRound]},
+	44:           {make: command[EndRound]},
+	45:           {make: command[StopChain]},
+	46:           {make: command[Leap]},
+	47:           {make: command[SetOperator]},
+	48:           {make: command[ReplaceOperator]},
+	49:           {make: command[ChangePublishers]},
+	50:           {make: command[SetBan]},
+	51:           {make: command[Forget]},
+	52:           {make: command[GiveNotice]},
+	53:           {make: command[ForgetDue]},
+	59:           {make: command[CreateBoincAccount]},
+	60:           {make: command[ChangeBoincAccount]},
+	61:           {make: command[SetBoincLogin]},
+	62:           {make: command[CloseBoincAccount]},
+	63:           {make: command[SetMinClient]},
+	64:           {make: command[SetBoincApplication]},
+	65:           {make: command[SetPicture]},
+	66:           {make: command[CloseHosts]},
+	67:           {make: command[SetProfile]},
+	68:           {make: command[ChangeNews]},
+	69:           {make: command[SetProjectProfile]},
+	70:           {make: command[ChangePartners]},
+	71:           {make: command[SetClosing]},
+	72:           {make: command[AnnounceBorrowed]},
+	73:           {make: command[RecordLent]},
+	76:           {make: command[SetSite]},
 	77:           {make: command[Attend], since: 4},
 	78:           {make: command[Rule], since: 4},
 	79:           {make: command[EndSample], since: 4},
@@ -270,15 +248,15 @@ func (r *CommandRoom) exchange() *Exchange {
 	return c
 }
 
-// current is the version of a cluster in which everything is known that this program knows. What is new since the last
-// release raises it by one, once, and says so: a kind of command in kinds, and a field of a command, a record or a
-// job's specification by its tag:
+// current is the newest cluster version. The first change after a release raises it by one. Whatever is new names that
+// version: a command in kinds, and a field of a command, a record or a job's specification in its tag:
 //
-//	Again bool `msgpack:"g,omitempty" since:"2"`
+//	Again bool `msgpack:"g,omitempty" since:"6"`
 //
-// Until every member knows that version, a command with such a field is refused where it is proposed: who makes it
-// looks at State.Version first. since:"2,omit" has the field left out until then, which is right for what others say of
-// themselves, such as HostFacts. TestGoldenFields has all fields that were ever released.
+// Until every member knows that version, a command with such a field is refused where it is proposed. With
+// since:"6,omit" the field is left out instead, which suits what others say of themselves, such as HostFacts. Nothing
+// from before version 4 is marked, because programs of those versions never run beside this one. TestGoldenFields has all
+// fields that were ever released.
 const current uint16 = 5
 
 // Since is the version that a cluster must have for a command, as it is, to be in its log.
@@ -296,12 +274,11 @@ func Fit(c Command, version uint16) error {
 func since(c Command, version uint16) uint16 {
 	need := max(firstVersion, kinds[numbers[reflect.TypeOf(c)]].since, neededBy(reflect.ValueOf(c), version))
 	switch c := any(c).(type) {
+	case *InitCluster:
+		return firstVersion // it sets the version
 	case *SubmitJob:
 		if spec, err := protocol.DecodeSpec(c.Spec); err == nil { // Apply refuses the others
-			need = max(need, neededBy(reflect.ValueOf(spec), Newest), neededByMeter(spec.Meter))
-			if spec.Collect == task.CollectTable { // a new value of an old field
-				need = max(need, 2)
-			}
+			need = max(need, neededBy(reflect.ValueOf(spec), Newest))
 			if spec.Private != nil && spec.BOINC != nil {
 				need = max(need, 5)
 			}
@@ -312,32 +289,9 @@ func since(c Command, version uint16) uint16 {
 			if chain.Privacy() != nil {
 				need = max(need, 5)
 			}
-			for i := range chain.Steps {
-				need = max(need, neededByMeter(chain.Steps[i].Job.Meter))
-			}
-		}
-	case *Publish:
-		need = max(need, neededByMeter(c.Meter))
-		if wasm.Large(c.Meter) { // jobs can use only what was published
-			need = max(need, largeSince)
 		}
 	}
 	return need
-}
-
-// largeSince is the cluster version that introduced large modules.
-const largeSince = 3
-
-// image2Since is the cluster version that introduced images of version 2. Older nodes mistake their meters for
-// WebAssembly's, so even a refusal would differ between nodes (R3).
-const image2Since = 3
-
-// neededByMeter returns the version that knows a meter. In a job, only the main program can be an image.
-func neededByMeter(meter uint16) uint16 {
-	if task.IsImage2(meter) {
-		return image2Since
-	}
-	return firstVersion
 }
 
 // neededBy is the version that knows all fields with a value. It clears those that come after a version and may be left

@@ -8,17 +8,14 @@ import (
 )
 
 // A backup or a survivor cannot know who lost access after its last entry. So if it has any access to lose, the restored
-// cluster is unconfirmed: it admits only operators and owners, until an admin has reviewed its members and shares.
-
-// unconfirmedSince is the cluster version that introduced Cluster.Unconfirmed.
-const unconfirmedSince = 5
+// cluster is unconfirmed: it admits only its first admin and owners, until that admin has reviewed its operators, members
+// and shares.
 
 // awaitConfirmation runs during a restore. Invitations are dropped, because nobody can tell which were withdrawn or used.
 func (s *State) awaitConfirmation() {
 	c := &s.cluster
-	if c.MembersOnly || c.HasPrivate || len(c.Invitations) > 0 || s.Registry.hasMembers() {
+	if c.MembersOnly || c.HasPrivate || len(c.Invitations) > 0 || len(c.Operators) > 1 || s.Registry.hasMembers() {
 		c.Unconfirmed, c.Invitations = true, nil
-		c.Version = max(c.Version, unconfirmedSince) // older programs would admit everyone
 	}
 }
 
@@ -45,9 +42,15 @@ func (s *Registry) ownsProject(key task.Key) bool {
 	return false
 }
 
+// FirstAdmin returns the only operator whose key works while the cluster is unconfirmed.
+func (c *Cluster) FirstAdmin() protocol.Operator {
+	all := c.AllOperators()
+	return all[slices.IndexFunc(all, isAdmin)]
+}
+
 // Restricts reports whether a key must wait for the confirmation before it can do more than manage its own jobs.
 func (c *Cluster) Restricts(key task.Key) bool {
-	return c.Unconfirmed && c.Role(key) == protocol.RoleNone
+	return c.Unconfirmed && key != c.FirstAdmin().Key
 }
 
 // sharesWith reports whether an owner's list of readers lets a key read.
@@ -55,11 +58,11 @@ func (c *Cluster) sharesWith(readers []task.Key, key task.Key) bool {
 	return !c.Restricts(key) && slices.Contains(readers, key)
 }
 
-// forOwner lets a moderator of an unconfirmed cluster remove readers in the owner's name. Other commands stay as they are.
+// forOwner lets the admin of an unconfirmed cluster remove readers in the owner's name. Other commands stay as they are.
 func (c *ShareJob) forOwner(s *State) *ShareJob {
 	job, ok := s.Holding(c.Share.Job)
 	onlyRemoves := len(c.Share.Add) == 0 && !c.Share.Publish
-	if ok && onlyRemoves && s.cluster.Unconfirmed && s.cluster.Role(c.Request.Key) >= protocol.RoleModerator {
+	if ok && onlyRemoves && s.cluster.Unconfirmed && !s.cluster.Restricts(c.Request.Key) {
 		return &ShareJob{Request{Key: s.Account(job.Account).Key}, c.Share}
 	}
 	return c

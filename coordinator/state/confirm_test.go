@@ -34,7 +34,6 @@ func TestARestoreWaitsForConfirmationIfThereIsAccessToLose(t *testing.T) {
 		"public":     {},
 	} {
 		w := newWorld(t)
-		w.raise()
 		w.must(w.setAccess(operator, a))
 		w.submit(spec(2, 2))
 		if name == "private" {
@@ -51,9 +50,25 @@ func TestARestoreWaitsForConfirmationIfThereIsAccessToLose(t *testing.T) {
 	}
 }
 
+func TestARevokedAdminCannotConfirmARestore(t *testing.T) {
+	w := newWorld(t)
+	revoked := key(150)
+	w.must(w.setRole(operator, revoked, protocol.RoleAdmin))
+	w.must(&state.CreateProject{Request: w.request(revoked), Name: "theirs"})
+	if err := w.s.Renew(state.Renewal{Secret: make([]byte, 32), Now: w.now}); err != nil || w.s.Check() != nil {
+		t.Fatalf("the restored state is refused: %v, %v", err, w.s.Check())
+	}
+	w.refusedAs(protocol.CodeNotAllowed, w.setAccess(revoked, protocol.SetAccess{Confirm: true}))
+	w.refusedAs(protocol.CodeNotAllowed, w.setRole(revoked, operator, protocol.RoleNone))
+	w.must(w.setRole(operator, revoked, protocol.RoleNone))
+	w.must(w.setAccess(operator, protocol.SetAccess{Confirm: true}))
+	if role := w.s.Cluster().Role(revoked); role != protocol.RoleNone {
+		t.Errorf("the revoked key has the role %v", role)
+	}
+}
+
 func TestOnlyOperatorsAndOwnersHaveAccessUntilItIsConfirmed(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	host, volunteer, rival, removed := w.host(10), key(101), key(150), key(151)
 	w.must(&state.CreateProject{Request: w.request(rival), Name: "rival"})
 	private, public := w.submitPrivate(), w.submit(spec(2, 2))
@@ -80,23 +95,26 @@ func TestOnlyOperatorsAndOwnersHaveAccessUntilItIsConfirmed(t *testing.T) {
 	want("the operator", operator, true, true, true)
 	want("the owner", publisher, true, true, true)
 	want("another owner", rival, true, false, false)
+	want("another operator", moderator, false, false, false)
 	want("a member", volunteer, false, false, false)
 	want("a host", host, false, false, false)
 
 	w.refusedAs(protocol.CodeNotAllowed, share(operator, protocol.Share{Add: []task.Key{volunteer}}))
 	w.refusedAs(protocol.CodeNotAllowed, share(operator, protocol.Share{Publish: true}))
 	w.refusedAs(protocol.CodeNotAllowed, share(rival, protocol.Share{Remove: []task.Key{removed}}))
-	w.must(share(moderator, protocol.Share{Remove: []task.Key{removed}}))
+	w.refusedAs(protocol.CodeNotAllowed, share(moderator, protocol.Share{Remove: []task.Key{removed}}))
+	w.must(share(operator, protocol.Share{Remove: []task.Key{removed}}))
 	w.refusedAs(protocol.CodeNotAllowed, w.setAccess(moderator, protocol.SetAccess{Confirm: true}))
 	w.must(w.setAccess(operator, protocol.SetAccess{Confirm: true}))
 
 	want("another owner", rival, true, true, true)
+	want("another operator", moderator, true, true, true)
 	want("a host", host, true, false, true)
 	want("a removed reader", removed, false, false, true)
 	w.refusedAs(protocol.CodeNotAllowed, share(operator, protocol.Share{Remove: []task.Key{rival}}))
 }
 
-// Members and private jobs came with version 4. Earlier clusters have no access to lose, and keep their version.
+// Further operators came with version 2, and members with version 4.
 func TestRestoresOfReleasedVersions(t *testing.T) {
 	for version := uint16(1); version <= 4; version++ {
 		b, err := os.ReadFile(filepath.Join(goldenDir, fmt.Sprint(version), "snapshot"))
@@ -108,13 +126,11 @@ func TestRestoresOfReleasedVersions(t *testing.T) {
 			t.Fatal(err)
 		}
 		w := &world{t: t, s: s, version: s.Version(), now: s.Cluster().Now, numbers: map[task.Key]uint64{operator: 1 << 20}}
-		wantVersion := s.Version()
 		if version == 4 {
 			w.must(w.setAccess(operator, protocol.SetAccess{Approve: publisher}))
-			wantVersion = 5
 		}
 		w.restore()
-		if err := w.s.Check(); err != nil || w.s.Version() != wantVersion || w.s.Cluster().Unconfirmed != (version == 4) {
+		if err := w.s.Check(); err != nil || w.s.Version() != state.Newest || w.s.Cluster().Unconfirmed != (version > 1) {
 			t.Errorf("version %d became %d; unconfirmed: %t; %v", version, w.s.Version(), w.s.Cluster().Unconfirmed, err)
 		}
 	}
@@ -123,7 +139,6 @@ func TestRestoresOfReleasedVersions(t *testing.T) {
 // A round copies the results that it reads into its own job, so it could hand on what is no longer shared.
 func TestChainsWaitForTheConfirmation(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	w.submitPrivate()
 	chain := task.Chain{Steps: []task.Step{{Name: "first", Job: *spec(1, 1)}}}
 	w.must(&state.SubmitChain{Request: w.request(publisher), Project: "science", Chain: protocol.EncodeChain(&chain)})

@@ -6,13 +6,11 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
-	"github.com/sheafgrid/sheaf/task/charter"
 )
 
-// What is released stays. But a host may be found out after results of its were that nobody else had confirmed. When a
-// job with a bound has ended they are computed once more, by a job of the cluster's own, and what comes out otherwise
-// is announced as an erratum. Then the tasks of the job's reduction that read such a result are computed once more,
-// with the right one, and so on up to the last level.
+// What is released stays, but a referee may contradict it later. When the job has ended, the results that may be wrong are
+// computed again by a job of the cluster's own, and each one that turns out differently is announced as an erratum. The
+// tasks of the reduction that read such a result are then computed again too, up to the last level.
 
 // Revise begins that for a stage, or goes on with it: one examination holds so many results. Without any, there is
 // nothing to be computed.
@@ -21,7 +19,7 @@ type Revise struct {
 	Next  uint64       `msgpack:"n"`           // the tasks below this one were looked through
 	Exams []Exam       `msgpack:"e,omitempty"` // by index
 	Index task.Digest  `msgpack:"x"`           // of the pages with its tasks (task.EncodeExams)
-	Again bool         `msgpack:"a,omitempty"` // hosts were found out since it was looked through: only that, and all is to be looked through again
+	Again bool         `msgpack:"a,omitempty"` // in old logs: only restart the search, because more hosts were caught
 }
 
 // Erratum is a released result that turned out to be wrong.
@@ -90,6 +88,9 @@ func (s *reviser) toRevise(stage task.StageID) bool {
 	if st.Revised == st.Count || j.State != JobDone || j.Exam != 0 || s.work.compared(stage) || s.work.isForgotten(st.Job) {
 		return false
 	}
+	if j.Converted && (s.work.spotChecked(stage) || s.readErrata(stage)) { // the old rules owe it these searches
+		return true
+	}
 	if j.Sampled() {
 		return s.work.Exact(stage) && (st.Sampling.Doubted || s.readErrata(stage))
 	}
@@ -98,27 +99,6 @@ func (s *reviser) toRevise(stage task.StageID) bool {
 	}
 	below := s.work.stages.At(j.Stages[st.Level-1])
 	return below.Revised == below.Count && s.readErrata(stage)
-}
-
-// revisable is for how long after its end a job's results are looked through again.
-const revisable task.Millis = 30 * charter.Day
-
-// outdated reports whether hosts were found out since the released results of a stage were looked through.
-func (s *reviser) outdated(stage task.StageID) bool {
-	st := s.work.stages.At(stage)
-	j := s.work.jobs.At(st.Job)
-	return st.Bound != 0 && j.State == JobDone && j.Exam == 0 && st.Revised == st.Count && s.cluster.serviceTime()-j.ended() < revisable && !s.work.compared(stage) &&
-		s.work.programOf(stage).Ends > st.AsOf && !s.work.isForgotten(st.Job)
-}
-
-// Outdated finds such a stage, from one on.
-func (s *reviser) Outdated(from task.StageID) (task.StageID, bool) {
-	for id := range s.work.stages.From(max(from, 1)) {
-		if s.outdated(id) {
-			return id, true
-		}
-	}
-	return 0, false
 }
 
 // jobAdvanced updates the indexes of examinations and revisions. Work.advanced calls it.
@@ -136,27 +116,12 @@ func (s *reviser) Revising(job task.JobNumber) bool {
 
 // NextUnrevised finds the first stage, from the given one on, whose released results must be searched for errata now.
 func (s *reviser) NextUnrevised(from task.StageID) (task.StageID, bool) {
-	return s.unrevised.Next(from)
-}
-
-// LifeOver reports whether a host was found out in a life since the results of a stage were looked through last, and
-// which host it is.
-func (s *reputation) LifeOver(stage task.StageID, life uint32) (task.HostID, bool) {
-	if !s.lives.Names(life) {
-		return 0, false
-	}
-	l := s.lives.At(life)
-	return l.Host, l.State == LifeOver && l.End > s.work.stages.At(stage).Before
-}
-
-// AnyOver reports whether any host was found out with a program.
-func (s *reputation) AnyOver(version task.VersionID) bool {
-	for _, l := range s.lives.From(1) {
-		if l.Version == version && l.State == LifeOver {
-			return true
+	for stage := range s.unrevised.From(from) {
+		if s.work.sampled(stage) { // an old job waits to be converted
+			return stage, true
 		}
 	}
-	return false
+	return 0, false
 }
 
 // correct announces what a revision found.

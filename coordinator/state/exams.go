@@ -89,7 +89,7 @@ func (s *Work) beginExam(stage task.StageID, program task.VersionID, exams []Exa
 	number := s.stages.At(stage).Job
 	j := s.jobs.At(number)
 	spec := s.specs[number].Examine(s.stages.At(stage).Level, task.Exams{Count: uint32(len(exams)), Index: index})
-	if exams[0].Was != nil {
+	if exams[0].Was != nil && !j.Converted { // votes alone can correct some results of a converted job
 		spec.Check.Replicate = 1 // the released result or a referee confirms it
 	}
 	id := task.Sum(binary.BigEndian.AppendUint64(append([]byte("sheaf examination\n"), j.ID[:]...), uint64(s.jobs.Len())))

@@ -22,7 +22,6 @@ func TestExcusesUnderChaos(t *testing.T) {
 	slow.Test(t)
 	plain, bound := newChaos(t, 1), newCrew(t, 1)
 	for w, step := range map[*world]func(){plain.world: plain.step, bound.world: bound.step} {
-		w.raise()
 		w.weighs = true
 		for range 500 {
 			step()

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
@@ -86,6 +85,10 @@ func (s *Trust) StandingAt(stage task.StageID, host task.HostID) validation.Stan
 		return validation.Unfit
 	case c != nil:
 		return validation.Barred
+	case s.stillErrs(stage, host):
+		return validation.Unfit
+	case s.stillBarred(stage, host):
+		return validation.Barred
 	case s.registry.hosts.At(host).Streak < validation.Experienced && s.work.spotChecked(stage) &&
 		(st.Cursor < st.Searched() || s.cluster.Now < st.Sampling.Veteran+veteranWait):
 		return validation.Computes
@@ -104,8 +107,7 @@ func (s *Trust) filter(slot uint32) (judged bool) {
 	case !s.work.mayReopen(stage, i):
 		return false
 	case h.Referee != 0:
-		own := protocol.Ruling{Index: i, Outcome: a.outcome(), Work: a.Work}
-		s.rule(stage, Ruling{Ruling: own, Arch: h.Facts.Arch})
+		s.rule(stage, s.rulingOf(a))
 		return true
 	case s.work.ruling(stage, i) != nil:
 		s.enforce(stage, i)

@@ -76,7 +76,6 @@ func TestWhenAJobIsForgotten(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
-			w.raise()
 			id := w.ended(c.keep * charter.Day)
 			c.then(w, id)
 			if day, cause := w.daysUntilForgotten(id); day != c.day || cause != c.cause {
@@ -88,7 +87,6 @@ func TestWhenAJobIsForgotten(t *testing.T) {
 
 func TestWhoMayForget(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	moderator, reader := key(90), key(91)
 	w.must(w.setRole(operator, moderator, protocol.RoleModerator))
 	w.must(w.setRole(operator, reader, protocol.RoleReadOnly))
@@ -146,7 +144,6 @@ func (c *chaos) forgetSome() {
 func TestForgettingUnderChaos(t *testing.T) {
 	slow.Test(t)
 	c := newChaos(t, 1)
-	c.raise()
 	for n := range 300 {
 		if n%15 == 0 {
 			c.submitChain()
@@ -173,7 +170,6 @@ func TestForgettingUnderChaos(t *testing.T) {
 // Anybody can publish anybody's program in a project of his own, run it, and have that job forgotten.
 func TestAProgramStaysForAProjectThatHasNotRunIt(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	kept := func() (found bool) {
 		w.s.ProgramDigests(func(d task.Digest) { found = found || d == program })
 		return found

@@ -24,17 +24,17 @@ func (m Month) String() string {
 
 // Gift is what an account or a lender gave to one project in one month.
 type Gift struct {
-	Month   Month          `msgpack:"m,omitempty" since:"3"`
-	Project task.ProjectID `msgpack:"p,omitempty" since:"3"`
-	Given   protocol.Given `msgpack:"g,omitempty" since:"3"`
+	Month   Month          `msgpack:"m,omitempty"`
+	Project task.ProjectID `msgpack:"p,omitempty"`
+	Given   protocol.Given `msgpack:"g,omitempty"`
 }
 
 // Gifts is the history of an account or a lender. Its slices are replaced but never modified, so a copy can be read
 // outside a view.
 type Gifts struct {
-	Latest Gift   `msgpack:"l,omitempty" since:"3"` // updated in place, since a release pays many results of one project
-	Recent []Gift `msgpack:"r,omitempty" since:"3"` // the other projects of Latest's month
-	Past   []byte `msgpack:"p,omitempty" since:"3"` // earlier months, as four varints for each gift
+	Latest Gift   `msgpack:"l,omitempty"` // updated in place, since a release pays many results of one project
+	Recent []Gift `msgpack:"r,omitempty"` // the other projects of Latest's month
+	Past   []byte `msgpack:"p,omitempty"` // earlier months, as four varints for each gift
 }
 
 func (g *Gifts) add(month Month, project task.ProjectID, given protocol.Given) {

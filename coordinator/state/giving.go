@@ -48,8 +48,8 @@ const (
 
 // Referral names the cluster that lends a host. The leader has verified its signature. It is replaced but never modified.
 type Referral struct {
-	Key  string `msgpack:"k" since:"3"`
-	Name string `msgpack:"n,omitempty" since:"3"` // chosen by the lender
+	Key  string `msgpack:"k"`
+	Name string `msgpack:"n,omitempty"` // chosen by the lender
 }
 
 // LenderID is a lender's position in its table.
@@ -57,13 +57,13 @@ type LenderID uint32
 
 // Lender is a cluster whose machines have earned credit here.
 type Lender struct {
-	Key          string         `msgpack:"k" since:"3"`
-	Name         string         `msgpack:"n,omitempty" since:"3"`
-	IntroducedBy task.AccountID `msgpack:"b" since:"3"`
-	Gifts        Gifts          `msgpack:"g" since:"3"`
-	Total        protocol.Given `msgpack:"t" since:"3"`
-	Announced    protocol.Given `msgpack:"a" since:"3"` // the total in Entry
-	Entry        uint64         `msgpack:"e" since:"3"` // the latest entry of the public log that lists it; 0: none
+	Key          string         `msgpack:"k"`
+	Name         string         `msgpack:"n,omitempty"`
+	IntroducedBy task.AccountID `msgpack:"b"`
+	Gifts        Gifts          `msgpack:"g"`
+	Total        protocol.Given `msgpack:"t"`
+	Announced    protocol.Given `msgpack:"a"` // the total in Entry
+	Entry        uint64         `msgpack:"e"` // the latest entry of the public log that lists it; 0: none
 }
 
 func (s *Giving) rebuild() {

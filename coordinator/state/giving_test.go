@@ -44,7 +44,6 @@ func (w *world) wantLender(key string, total, announced uint64) {
 
 func TestLenderIsCreditedAtRelease(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	host := w.lentHost(1, "north")
 	w.computeFirst(host, 1)
 	w.wantLender("north", 0, 0) // T3
@@ -60,7 +59,6 @@ func TestLenderIsCreditedAtRelease(t *testing.T) {
 
 func TestLenderIsAnnouncedAtTheEndOfTheDay(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	job := w.computeFirst(w.lentHost(1, "north"), 2)
 	w.give(w.host(11), w.s.CurrentStage(job), 1)
 	w.apply(&state.Overflow{Stage: w.s.CurrentStage(job)})
@@ -71,7 +69,6 @@ func TestLenderIsAnnouncedAtTheEndOfTheDay(t *testing.T) {
 
 func TestInventedLendersCrowdNobodyOut(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	for account := range byte(8) {
 		w.lentHost(10*account+2, fmt.Sprint("idle ", account))
 		for i := range 5 {
@@ -93,11 +90,9 @@ func TestInventedLendersCrowdNobodyOut(t *testing.T) {
 	w.wantLender("invented 7 3", 1, 1)
 }
 
-func TestHistoryBeginsWithVersion3AndOutlivesHosts(t *testing.T) {
+func TestHistoryOutlivesHosts(t *testing.T) {
 	w := newWorld(t)
 	host := w.host(1)
-	w.finishOne(host)
-	w.raise()
 	w.finishOne(host)
 	w.pass(31 * charter.Day)
 	cancelled := w.computeFirst(host, 2)
@@ -110,14 +105,13 @@ func TestHistoryBeginsWithVersion3AndOutlivesHosts(t *testing.T) {
 	account, _ := w.s.AccountByKey(key(100))
 	gifts, total := w.copied().Giving.OfAccount(account)
 	want := []state.Gift{{Month: 0, Project: 1, Given: fivesOf(1)}, {Month: 1, Project: 1, Given: fivesOf(2)}}
-	if !slices.Equal(gifts.All(), want) || total != fivesOf(4) || !w.retired(host) {
-		t.Errorf("the history is %+v out of %+v, want %+v out of four results", gifts.All(), total, want)
+	if !slices.Equal(gifts.All(), want) || total != fivesOf(3) || !w.retired(host) {
+		t.Errorf("the history is %+v out of %+v, want %+v out of three results", gifts.All(), total, want)
 	}
 }
 
 func TestRestoredLenderBeginsNewLoans(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	w.must(w.lend(1, 0))
 	for _, results := range []uint64{3, 2} {
 		receipt := protocol.Receipt{Lender: "old key", Total: fivesOf(results)}
@@ -140,7 +134,6 @@ func TestRestoredLenderBeginsNewLoans(t *testing.T) {
 func TestLendersUnderChaos(t *testing.T) {
 	slow.Test(t)
 	c := newChaos(t, 1)
-	c.raise()
 	for range 60 {
 		_, h, _ := c.s.HostByKey(c.pickHost())
 		lender := &state.Referral{Key: fmt.Sprint("lender ", c.rnd.IntN(3))}

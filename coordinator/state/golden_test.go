@@ -36,7 +36,7 @@ const goldenDir = "testdata/golden"
 // goldenWorld is a cluster's life with every command in it that a version knows.
 func goldenWorld(t *testing.T, seed uint64, version uint16) *chaos {
 	t.Helper()
-	c := newChaos(t, seed)
+	c := chaosIn(newWorldAt(t, 1), seed)
 	c.version = version
 	c.apply(&state.SetMember{Member: state.Member{Node: "n1", URL: "http://n1.test:7710", Raft: "n1.test:8710", Version: state.Newest}})
 	c.must(&state.SetPublishers{Request: c.request(operator), Listed: []task.Key{publisher}})
@@ -47,22 +47,16 @@ func goldenWorld(t *testing.T, seed uint64, version uint16) *chaos {
 	policy.Prices.Storage = 0
 	c.must(&state.SetPolicy{Request: c.request(operator), Policy: policy})
 	for range 100 {
-		c.step() // these jobs keep the rules of version 1
+		c.step() // version 5 converts these jobs
 	}
-	for v := uint16(2); v <= version; v++ {
-		c.must(&state.RaiseVersion{Version: v})
-	}
+	c.raiseTo(version)
 	c.sinceVersion2()
-	if version >= 4 {
-		c.refereedJob(70) // once before the snapshot, and once after it
-	}
+	c.refereedJob(70) // once before the snapshot, and once after it
 	c.smallJobs(250)
 	for range 100 {
 		c.step()
 	}
-	if version >= 4 {
-		c.refereedJob(160)
-	}
+	c.refereedJob(160)
 	j := c.submit(spec(3, 1))
 	job, _ := c.s.Job(j)
 	c.must(&state.CancelJob{Request: c.request(publisher), Job: job.ID})
@@ -73,9 +67,7 @@ func goldenWorld(t *testing.T, seed uint64, version uint16) *chaos {
 	for range 20 {
 		c.step()
 	}
-	if version >= 4 {
-		c.sinceVersion4()
-	}
+	c.sinceVersion4()
 	if version >= 5 {
 		c.must(&state.SignOut{Account: key(222)})
 	}
@@ -274,7 +266,7 @@ func updateGolden(t *testing.T) {
 	want := []string{
 		"Admit", "Appear", "BeginRound", "Bundle", "CancelJob", "ChangeBoincAccount", "ChangePublishers", "CloseBoincAccount", "Conclude",
 		"CreateBoincAccount", "CreateProject", "EndRound", "Enrol", "Examine", "Exchange", "Expire", "Forget", "ForgetDue", "ForgetSessions",
-		"GiveNotice", "InitCluster", "Judge", "Leap", "OpenStage", "Overflow", "Overtake", "Publish", "RaiseVersion", "Release", "ReplaceOperator",
+		"GiveNotice", "InitCluster", "Leap", "OpenStage", "Overflow", "Overtake", "Publish", "RaiseVersion", "Release", "ReplaceOperator",
 		"Reuse", "Seal", "SetBan", "SetBoincLogin", "SetMember", "SetOperator", "SetPolicy", "SetPublishers", "StopChain", "SubmitChain", "SubmitJob",
 		"Vouch",
 		"AddOutput", "ArchiveJobs", "Attend", "EndSample", "FoldHosts", "ImportBoinc", "Join", "Review", "Rule", "SetAccess", "ShareJob",

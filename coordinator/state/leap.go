@@ -4,7 +4,7 @@ import "github.com/sheafgrid/sheaf/task"
 
 // A time in the state is a date, or one end of a span. Dates are what people read and what was announced: they stay
 // when cluster time leaps over an outage. Spans are time that somebody was given, and an outage must not use them up:
-// they are measured in service time, or moved by the leap. docs/build/state-machine.md lists both.
+// they are measured in service time, or moved by the leap. docs/build/state.md lists both.
 
 // ServiceTime is a cluster time since the last leap, without all that was leapt over. It never goes back either, and
 // stands still while nobody leads.

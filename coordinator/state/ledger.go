@@ -26,10 +26,16 @@ func (s *Work) revoke(a *Attempt) {
 	j.Credit -= a.Credit()
 	s.registry.addPending(a.Host, j.Project, -a.Credit())
 	if j.countsAccepted() {
-		j.Counted--
-		j.Used -= min(j.Used, s.shares.usage(a))
-		s.shares.unuse(a, j.Project)
+		s.uncountUse(a)
 	}
+}
+
+// uncountUse takes a result out of what its job and project have used.
+func (s *Work) uncountUse(a *Attempt) {
+	j := s.editJobOf(a.Stage)
+	j.Counted--
+	j.Used -= min(j.Used, s.shares.usage(a))
+	s.shares.unuse(a, j.Project)
 }
 
 // addPending moves pending credit from a project to a host, or back if the amount is negative.

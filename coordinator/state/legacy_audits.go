@@ -41,7 +41,6 @@ func (s *auditor) auditAt(stage task.StageID, i uint64) *Audit {
 
 // editAudit returns how a task is checked, to be changed.
 func (s *auditor) editAudit(stage task.StageID, i uint64) *Audit {
-	s.work.index[stage].at(i / ChunkTasks).summed = false
 	return s.work.tasks[stage].audits.Edit(i)
 }
 
@@ -58,5 +57,12 @@ func (s *auditor) forgetAudits(stage task.StageID, from, to uint64) {
 func (s *auditor) exempt(stage task.StageID, i uint64) {
 	if s.HasBound(stage) {
 		s.editAudit(stage, i).Settled = true
+	}
+}
+
+// forgetCases takes a stage's cases out of the index.
+func (s *auditor) forgetCases(stage task.StageID) {
+	for _, c := range s.work.tasks[stage].cases.From(0) {
+		delete(s.caseAt, caseKey{stage, c.Life})
 	}
 }

@@ -2,7 +2,7 @@ package state
 
 import "github.com/sheafgrid/sheaf/task"
 
-// What must hold of stages with a bound on wrong results, by the numbers that docs/reference/older-jobs.md gives it.
+// These checks cover the records of old jobs with a bound, as they are stored until the conversion.
 
 // audited: the task is checked as its lot says, and nobody's vote counts who was found out.
 func (c *checker) audited(stage task.StageID, i uint64, t *Task) {
@@ -14,7 +14,7 @@ func (c *checker) audited(stage task.StageID, i uint64, t *Task) {
 		if v.Life != 0 {
 			over := s.Trust.lives.At(v.Life).State == LifeOver
 			c.expect(!over || !running || x.Settled || a.State == AttemptVoid || s.Trust.over.Has(v.Life) || s.Work.taskReleased(stage, i) || t.State == TaskFailed,
-				"I6: task %d of stage %d counts a vote from a closed reputation record", i, stage)
+				"task %d of stage %d counts a vote from a closed reputation record", i, stage)
 		}
 		first = first || slot == x.First
 		if a.State == AttemptReported || a.State == AttemptValid {
@@ -22,12 +22,12 @@ func (c *checker) audited(stage task.StageID, i uint64, t *Task) {
 		}
 	}
 	c.expect(first == (x.First != 0), "task %d of stage %d: its first vote is not among its attempts", i, stage)
-	c.expect(x.First == 0 || x.Lot >= x.Rate || x.Need > 1, "I4: task %d of stage %d was selected for a spot check, but does not require a second vote", i, stage)
+	c.expect(x.First == 0 || x.Lot >= x.Rate || x.Need > 1, "task %d of stage %d was selected for a spot check, but does not require a second vote", i, stage)
 	switch t.State {
 	case TaskAccepted:
-		c.expect(t.Want == 0 && !t.Disputed && (x.Settled || votes >= int(x.Need) || s.Trust.Voiding()), "I5: task %d of stage %d has %d votes, but %d are needed", i, stage, votes, x.Need)
+		c.expect(t.Want == 0 && !t.Disputed && (x.Settled || votes >= int(x.Need) || s.Trust.voiding()), "task %d of stage %d has %d votes, but %d are needed", i, stage, votes, x.Need)
 	case TaskLive:
-		c.expect(!running || t.Want > 0 || t.Open > 0 || t.Ripe || s.Trust.Voiding(), "P4: task %d of stage %d is stuck with nothing pending", i, stage)
+		c.expect(!running || t.Want > 0 || t.Open > 0 || t.Ripe || s.Trust.voiding(), "P4: task %d of stage %d is stuck with nothing pending", i, stage)
 	case TaskFailed:
 		c.expect(t.Want == 0 && t.Fail != FailNone, "task %d of stage %d failed, but has no failure reason or wants more attempts", i, stage)
 	case TaskGone:
@@ -41,11 +41,6 @@ func (c *checker) bounds() {
 		st, t := s.Stage(b.Stage), s.Work.tasks[b.Stage]
 		c.expect(st.Bound == n, "bound %d refers to stage %d, which has a different bound", n, b.Stage)
 		c.expect(b.Inland <= b.Checked && b.Checked <= b.Results, "stage %d: inconsistent counts: %d results, %d spot checks, %d within one country", b.Stage, b.Results, b.Checked, b.Inland)
-		x := s.Work.index[b.Stage]
-		for k, chunk := range x.chunks {
-			n := x.first + uint64(k)
-			c.expect(chunk == nil || !chunk.summed || chunk.backlog == s.Trust.sumBacklog(b.Stage, n), "I8: the results of chunk %d of stage %d have changed since they were summed", n, b.Stage)
-		}
 		for _, k := range t.cases.From(0) {
 			c.expect(s.Trust.lives.At(k.Life).State == LifeOver, "stage %d has a case for a reputation record that is still open", b.Stage)
 		}
@@ -54,7 +49,7 @@ func (c *checker) bounds() {
 	c.expect(err == nil, "%v", err)
 	for i, l := range s.Trust.lives.From(1) {
 		c.expect(s.Trust.over.Has(i) == s.Trust.voidable(i), "index: reputation record %d is wrongly included in or missing from the closed records with votes", i)
-		c.expect(l.State != LifeTrial && l.State != LifeBarred || l.Found != nil && l.Strikes > 0, "I7: reputation record %d is on trial or barred, but its host has no known wrong result", i)
+		c.expect(l.State != LifeTrial && l.State != LifeBarred || l.Found != nil && l.Strikes > 0, "reputation record %d is on trial or barred, but its host has no known wrong result", i)
 	}
 	drawn := make([]uint64, s.Epochs.table.Len())
 	for slot := range s.Work.attempts.all {

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"slices"
+
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
@@ -73,5 +75,80 @@ func (s *Trust) finding(slot uint32, truth *validation.Vote) *Finding {
 	st := s.work.stages.At(a.Stage)
 	return &Finding{
 		Job: s.work.jobs.At(st.Job).ID, Level: st.Level, Index: uint64(a.Index), Returned: a.Output, Accepted: truth.Output, At: s.cluster.Now,
+	}
+}
+
+// refuted reports whether an attempt at a released task was shown to be wrong by a referee that left no result, and is.
+func (s *ballots) refuted(slot uint32, a *Attempt) bool {
+	t := s.work.taskAt(a.task())
+	return a.State == AttemptVoid && s.votes.Of(slot).Refuted && t.State == TaskAccepted && !s.agree(slot, t.Accepted)
+}
+
+// refuteVotes is refute for an old job.
+func (s *Trust) refuteVotes(at *Attempt, slots []uint32) {
+	first := s.auditAt(at.task()).First
+	checked, agreed := s.checkedFirst(at.task())
+	for _, k := range slots {
+		if s.inForce(k, s.work.attempts.At(k)) {
+			v := s.votes.Edit(k)
+			v.Refuted, v.Differed = true, k == first && checked && !agreed
+			s.convict(s.votes.Of(k).Life, s.finding(k, &validation.Vote{}))
+		}
+	}
+}
+
+// A wrong result may be no fault of the host: what runs the programs may err on one kind of processor. That is known
+// where the project has a referee on such a one, and it finds the same as the host. Then nobody is struck (T5). The
+// program goes to no such processor any more, and what these returned is computed again elsewhere.
+
+// errsOn reports whether a program is known to go wrong on a host's processor.
+func (s *Registry) errsOn(version task.VersionID, host task.HostID) bool {
+	return slices.Contains(s.versions.At(version).Erring, s.processor(host))
+}
+
+// addErring records that a program gives wrong results on a kind of CPU, and reports whether that is new.
+func (s *Registry) addErring(version task.VersionID, processor string) bool {
+	v := s.versions.Edit(version)
+	if slices.Contains(v.Erring, processor) {
+		return false
+	}
+	v.Erring = append(slices.Clone(v.Erring), processor)
+	return true
+}
+
+// reproduced reports whether a referee with the same processor as a host found the same at a task.
+func (s *Trust) reproduced(slot uint32) bool {
+	a := s.work.attempts.At(slot)
+	for k, other := range s.work.attemptsAt(a.task()) {
+		if s.isReferees(other) && s.registry.processor(other.Host) == s.registry.processor(a.Host) && s.agree(k, slot) {
+			return true
+		}
+	}
+	return false
+}
+
+// excuse takes a wrong result out that is the engine's fault.
+func (s *Trust) excuse(slot uint32) {
+	s.work.void(slot)
+	a := s.work.attempts.At(slot)
+	s.distrust(s.work.versionOf(a.Stage), s.registry.processor(a.Host))
+	if life := s.votes.Of(slot).Life; life != 0 {
+		s.votes.Edit(slot).Resolved = true
+		if s.lives.At(life).State != LifeOver {
+			s.endLife(life)
+		}
+	}
+}
+
+// distrust takes a program from a kind of processor. The lives of all such hosts with it end, as if each had been found
+// out, but without a strike.
+func (s *reputation) distrust(version task.VersionID, processor string) {
+	if !s.registry.addErring(version, processor) {
+		return
+	}
+	for i, l := range s.lives.From(1) {
+		if l.Version == version && l.State != LifeOver && s.registry.processor(l.Host) == processor {
+			s.endLife(i)
+		}
 	}
 }

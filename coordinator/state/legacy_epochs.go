@@ -45,11 +45,6 @@ func (s *Epochs) Key(epoch uint32) []byte {
 	return mac.Sum(nil)
 }
 
-// Present is the present epoch, and its number.
-func (s *Epochs) Present() (number uint32, e Epoch) {
-	return s.cluster.Epoch, *s.table.At(s.cluster.Epoch)
-}
-
 // Told is the entry of the public log that has the key of an epoch, if one has.
 func (s *Epochs) Told(epoch uint64) (entry uint64, ok bool) {
 	if epoch >= uint64(s.table.Len()) {

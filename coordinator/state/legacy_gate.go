@@ -10,7 +10,7 @@ import (
 
 // Chunks of a stage with a bound are released when no more wrong results than the bound allows can be among all that is
 // released then (T6). Each chunk waits until most liars among its hosts are found out. When the bound would not hold,
-// rates are raised (raise.go), or more chunks are waited for: of many results more can be said.
+// rates are raised (legacy_raise.go), or more chunks are waited for: of many results more can be said.
 
 // escrow is how many further results each host that is present returns, on average, before a chunk is released.
 const escrow = 10
@@ -48,21 +48,14 @@ func (g Gate) Waits(few uint64) bool {
 	return g.Hope <= g.Tolerated || g.Tasks < few
 }
 
-// Gate returns the estimate of wrong results that decides whether some chunks of a stage may be released.
-func (s *auditor) Gate(stage task.StageID, chunks []uint64) Gate {
-	return s.newEstimate(stage, chunks).gate(&validation.Rates{})
+// Outlook returns the estimate of wrong results for a stage that is released.
+func (s *auditor) Outlook(stage task.StageID) Gate {
+	return s.releasedEstimate(stage).gate(&validation.Rates{})
 }
 
-// Outlook returns what is known of the wrong results of a stage with a bound among all that there are, released or not.
-// Unlike Gate it may be asked by several at once.
-func (s *auditor) Outlook(stage task.StageID) Gate {
-	e := &estimate{auditor: s, stage: stage, bound: s.boundOf(stage), due: backlog{least: noRates()}}
-	e.chunks = s.unreleased(stage)
-	for _, c := range e.chunks {
-		sum := s.sumBacklog(stage, c)
-		e.due.add(&sum)
-	}
-	return e.gate(&validation.Rates{})
+// releasedEstimate returns the estimate for the released results alone.
+func (s *auditor) releasedEstimate(stage task.StageID) *estimate {
+	return &estimate{auditor: s, stage: stage, bound: s.boundOf(stage), due: backlog{least: noRates()}}
 }
 
 // estimate is what a gate is reckoned from.
@@ -79,7 +72,7 @@ type estimate struct {
 // if released results turn out worse than estimated, and no further results can make up for that, the last chunks must
 // keep the bound by themselves instead of waiting forever.
 func (s *auditor) newEstimate(stage task.StageID, chunks []uint64) *estimate {
-	e := &estimate{auditor: s, stage: stage, bound: s.boundOf(stage), due: backlog{least: noRates()}}
+	e := s.releasedEstimate(stage)
 	e.alone = s.work.Idle(stage) && !e.gate(&validation.Rates{}).Open()
 	e.chunks, e.due = chunks, s.backlog(stage, chunks)
 	return e
@@ -126,14 +119,14 @@ func (e *estimate) gate(least *validation.Rates) Gate {
 	return g
 }
 
-// MayRelease reports whether a chunk of which every task has its verdict has been kept back long enough, and nothing is
+// mayRelease reports whether a chunk of which every task has its verdict has been kept back long enough, and nothing is
 // under way that may change a verdict.
-func (s *Trust) MayRelease(stage task.StageID, chunk uint64) bool {
+func (s *Trust) mayRelease(stage task.StageID, chunk uint64) bool {
 	b := s.boundOf(stage)
 	if b == nil {
 		return true
 	}
-	if s.Voiding() || b.Redraw != 0 {
+	if s.voiding() || b.Redraw != 0 {
 		return false
 	}
 	st, fleet := s.work.stages.At(stage), &s.work.programOf(stage).Fleet
@@ -146,17 +139,17 @@ func (s *Trust) passes(stage task.StageID, chunks []uint64) bool {
 		return false
 	}
 	for _, c := range chunks {
-		if !s.MayRelease(stage, c) {
+		if !s.mayRelease(stage, c) {
 			return false
 		}
 	}
-	return s.AllChecked(stage) || s.Gate(stage, chunks).Open()
+	return s.allChecked(stage) || s.newEstimate(stage, chunks).gate(&validation.Rates{}).Open()
 }
 
 // finalise notes that a chunk is released: its results count for good, and their lots are not held against other rates
 // any more.
 func (s *auditor) finalise(stage task.StageID, chunk uint64) {
-	back, b := *s.backlogOf(stage, chunk), s.editBound(stage)
+	back, b := s.backlog(stage, []uint64{chunk}), s.editBound(stage)
 	var all uint64
 	for i, n := range back.results {
 		b.Released[i] += n
@@ -209,15 +202,6 @@ func noRates() (r validation.Rates) {
 	return r
 }
 
-// add counts the results of another part in.
-func (b *backlog) add(o *backlog) {
-	for i := range o.results {
-		b.results[i] += o.results[i]
-		b.unchecked[i] += o.unchecked[i]
-		b.least[i] = min(b.least[i], o.least[i])
-	}
-}
-
 // unreleased returns the chunks of a stage that have records and are not released, in ascending order.
 func (s *auditor) unreleased(stage task.StageID) (chunks []uint64) {
 	for c, chunk := range s.work.tasks[stage].chunks.From(s.work.index[stage].first) {
@@ -228,52 +212,36 @@ func (s *auditor) unreleased(stage task.StageID) (chunks []uint64) {
 	return chunks
 }
 
-// backlog returns the sum of the backlogs of some chunks.
+// backlog sums up the results of some chunks.
 func (s *auditor) backlog(stage task.StageID, chunks []uint64) backlog {
 	sum := backlog{least: noRates()}
 	for _, c := range chunks {
-		sum.add(s.backlogOf(stage, c))
-	}
-	return sum
-}
-
-// backlogOf returns the backlog of one chunk. The sum is cached until an audit in the chunk changes.
-func (s *auditor) backlogOf(stage task.StageID, c uint64) *backlog {
-	k := s.work.index[stage].at(c)
-	if !k.summed {
-		k.backlog, k.summed = s.sumBacklog(stage, c), true
-	}
-	return &k.backlog
-}
-
-// sumBacklog sums that of one chunk up, and keeps nothing.
-func (s *auditor) sumBacklog(stage task.StageID, c uint64) backlog {
-	sum := backlog{least: noRates()}
-	for i := range s.work.tasks[stage].in(c) {
-		x := s.auditAt(stage, i)
-		if x.First == 0 {
-			continue
-		}
-		sum.results[x.Stratum]++
-		if !x.Settled && x.Need == 1 {
-			sum.unchecked[x.Stratum]++
-			sum.least[x.Stratum] = min(sum.least[x.Stratum], x.Rate)
+		for i := range s.work.tasks[stage].in(c) {
+			x := s.auditAt(stage, i)
+			if x.First == 0 {
+				continue
+			}
+			sum.results[x.Stratum]++
+			if !x.Settled && x.Need == 1 {
+				sum.unchecked[x.Stratum]++
+				sum.least[x.Stratum] = min(sum.least[x.Stratum], x.Rate)
+			}
 		}
 	}
 	return sum
 }
 
-// AllChecked reports whether nothing is to come at a stage, and every result was confirmed by as many hosts as are ever
+// allChecked reports whether nothing is to come at a stage, and every result was confirmed by as many hosts as are ever
 // asked, or there are. Then they are released, be it that too few tasks or hosts are left to show that the bound holds:
 // nobody is served by a small job that waits for ever.
-func (s *auditor) AllChecked(stage task.StageID) bool {
+func (s *auditor) allChecked(stage task.StageID) bool {
 	b := s.boundOf(stage)
 	return b != nil && b.Tried == b.Results+1 && s.work.Idle(stage)
 }
 
-// Few returns how many results of a stage are too few to raise rates for, as long as others are to come: of more of them
+// few returns how many results of a stage are too few to raise rates for, as long as others are to come: of more of them
 // more can be said. Of a single chunk nothing can, but by checking nearly everything.
-func (s *auditor) Few(stage task.StageID) uint64 {
+func (s *auditor) few(stage task.StageID) uint64 {
 	if s.work.Idle(stage) {
 		return 0
 	}

@@ -1,36 +1,12 @@
 package state
 
 import (
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/binary"
 	"math/bits"
-	"net/netip"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/coordinator/state/pages"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
-
-// Life is what a host has shown at jobs with a bound, with one app version, since its present life there began. Whoever
-// returns a wrong result begins a new one, and nothing of the old one counts any more.
-type Life struct {
-	Host    task.HostID    `msgpack:"h"`
-	Version task.VersionID `msgpack:"v"`
-	State   LifeState      `msgpack:"s"`
-	Strikes uint8          `msgpack:"k"`           // lives before it that ended with a wrong result
-	Trials  uint8          `msgpack:"q"`           // on trial: known results that it still has to confirm
-	Tenure  uint32         `msgpack:"t"`           // results returned
-	Clean   uint32         `msgpack:"c"`           // of them, confirmed by others
-	GivenUp uint64         `msgpack:"g"`           // its last 64 attempts, the latest lowest: 1 if it gave that up
-	Last    uint32         `msgpack:"l"`           // slot of its latest vote; each vote knows the one before
-	Era     uint32         `msgpack:"e"`           // of its version, in which it was last counted
-	Fails   uint8          `msgpack:"x,omitempty"` // by how many it had more failures than accepted results
-	Next    task.Millis    `msgpack:"n,omitempty"` // when it is to have its next task, where it has failures
-	Found   *Finding       `msgpack:"f,omitempty"` // how the life before it ended; nobody changes it
-	End     uint32         `msgpack:"z,omitempty"` // once it is over: the how manieth of its version that ended so
-}
 
 // LifeState is what a host may do in a life.
 type LifeState uint8
@@ -87,39 +63,6 @@ func (l *Life) mayCheck() bool {
 // successor returns the host's next life, which keeps only its strikes and its pace.
 func (l *Life) successor() Life {
 	return Life{Host: l.Host, Version: l.Version, Strikes: l.Strikes, Fails: l.Fails, Next: l.Next}
-}
-
-type lifeKey struct {
-	host    task.HostID
-	version task.VersionID
-}
-
-// lifeOf returns the place of a host's present life with an app version; 0 if it has none yet.
-func (s *reputation) lifeOf(host task.HostID, version task.VersionID) uint32 {
-	return s.present[lifeKey{host, version}]
-}
-
-// lifeAt is lifeOf for the app version that computes a stage.
-func (s *reputation) lifeAt(stage task.StageID, host task.HostID) uint32 {
-	return s.lifeOf(host, s.work.versionOf(stage))
-}
-
-// live returns the place of a host's present life, begun if there is none.
-func (s *reputation) live(host task.HostID, version task.VersionID) uint32 {
-	place := s.lifeOf(host, version)
-	switch l := s.lives.At(place); {
-	case place == 0:
-		return s.beginLife(Life{Host: host, Version: version})
-	case l.State == LifeOver: // through no fault of the host's
-		return s.beginLife(l.successor())
-	}
-	return place
-}
-
-func (s *reputation) beginLife(l Life) uint32 {
-	place := pages.Append(&s.lives, l)
-	s.present[lifeKey{l.Host, l.Version}] = place
-	return place
 }
 
 // appear counts a result that a life returns, and returns its stratum before it.
@@ -206,12 +149,6 @@ func (s *Trust) legacyStanding(stage task.StageID, host task.HostID) validation.
 	return validation.Computes
 }
 
-// Life returns the present life of a host with an app version, if it has one.
-func (s *reputation) Life(host task.HostID, version task.VersionID) (Life, bool) {
-	place := s.lifeOf(host, version)
-	return *s.lives.At(place), place != 0
-}
-
 // Hosts of one network may belong to one person, so they do not check each other (T2). The state has no address: it
 // tells networks apart by a number that only the cluster can make of one. In a fleet of few networks there would often
 // be nobody else to ask; there it is enough that accounts differ.
@@ -219,13 +156,6 @@ func (s *reputation) Life(host task.HostID, version task.VersionID) (Life, bool)
 // fewNetworks is how many networks a program's hosts must come from before they matter: as many as may be asked about
 // one task.
 const fewNetworks = mostVotes
-
-// Network is the number of a network, never 0.
-func (s *Registry) Network(prefix netip.Prefix) uint32 {
-	mac := hmac.New(sha256.New, s.cluster.Secret)
-	mac.Write([]byte("sheaf network " + prefix.String()))
-	return max(1, binary.BigEndian.Uint32(mac.Sum(nil)))
-}
 
 // meet notes the network of a host that has returned a result.
 func (c *Fleet) meet(network uint32) {
@@ -237,8 +167,8 @@ func (c *Fleet) meet(network uint32) {
 // networks is how many networks those come from who are present, as far as it matters.
 func (c *Fleet) networks() int { return max(len(c.Networks), len(c.NetworksBefore)) }
 
-// Near reports whether a host of the same network has an attempt at a task of a stage with a bound.
-func (s *Work) Near(stage task.StageID, i uint64, host task.HostID) bool {
+// near reports whether a host of the same network has an attempt at a task of a stage with a bound.
+func (s *Work) near(stage task.StageID, i uint64, host task.HostID) bool {
 	network := s.registry.hosts.At(host).Network
 	if network == 0 || s.programOf(stage).Fleet.networks() < fewNetworks {
 		return false
@@ -290,14 +220,4 @@ func (s *reputation) endLife(life uint32) {
 	l := s.lives.Edit(life)
 	l.State, l.End = LifeOver, s.registry.countEnd(l.Version)
 	s.over.Put(life, l.Last != 0)
-}
-
-// Struck returns the latest finding about a host, with what it may do since: nil where there is none, or the host has made
-// up for it.
-func (s *reputation) Struck(id task.HostID) (*Finding, Life) {
-	l, ok := s.Life(id, s.registry.hosts.At(id).Struck)
-	if !ok || l.State != LifeTrial && l.State != LifeBarred {
-		return nil, Life{}
-	}
-	return l.Found, l
 }

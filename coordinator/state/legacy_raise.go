@@ -25,16 +25,11 @@ type Redraw struct {
 // redrawn is how many chunks one Redraw looks at.
 const redrawn = 16
 
-// NextRedraw finds a stage, from a number on, with lots to be held against a raised rate.
-func (s *auditor) NextRedraw(from task.StageID) (task.StageID, bool) {
-	return s.redraw.Next(from)
-}
-
-// MayRaise reports whether it is time to raise a rate: some results came since that was done last, or no more are to
+// mayRaise reports whether it is time to raise a rate: some results came since that was done last, or no more are to
 // come.
-func (s *Trust) MayRaise(stage task.StageID) bool {
+func (s *Trust) mayRaise(stage task.StageID) bool {
 	b := s.boundOf(stage)
-	return b != nil && !s.Voiding() && b.Redraw == 0 && b.Tried != b.Results+1 && (b.Results >= b.Hold || s.work.Idle(stage))
+	return b != nil && !s.voiding() && b.Redraw == 0 && b.Tried != b.Results+1 && (b.Results >= b.Hold || s.work.Idle(stage))
 }
 
 // raisesPerJob is how often the rates of a stage are raised at most while results are still to come, which help, too,
@@ -49,14 +44,14 @@ func (c *Raise) apply(s *State) (_ Answer) {
 // raise raises rates, if the gate is shut: one by one step while results are still to come, which help, too; at the end
 // of the stage all that it takes, so that a job does not end in many small rounds.
 func (s *Trust) raise(stage task.StageID, chunks []uint64) {
-	if !s.work.stages.Names(stage) || !s.MayRaise(stage) || !s.areDue(stage, chunks) {
+	if !s.work.stages.Names(stage) || !s.mayRaise(stage) || !s.areDue(stage, chunks) {
 		return
 	}
 	back := s.backlog(stage, s.unreleased(stage))
 	b, st := s.editBound(stage), s.work.stages.At(stage)
 	e := s.newEstimate(stage, chunks)
 	now := e.gate(&validation.Rates{})
-	if now.Open() || now.Waits(s.Few(stage)) && !s.work.Idle(stage) {
+	if now.Open() || now.Waits(s.few(stage)) && !s.work.Idle(stage) {
 		return
 	}
 	b.Hold = b.Results + min(st.Count, window)/raisesPerJob
@@ -90,7 +85,6 @@ func (s *Trust) raise(stage task.StageID, chunks []uint64) {
 		k.Wrongs = raised(k.Wrongs, &least)
 	}
 	b.Redraw = s.work.index[stage].first + 1
-	s.redraw.Put(stage, true)
 }
 
 // raiseWork bounds what one command looks at to find the rates that it takes, in cases.
@@ -214,7 +208,6 @@ func (s *Trust) drawAgain(stage task.StageID) {
 		b.Redraw++
 		if chunk >= chunks.Len() {
 			b.Redraw = 0
-			s.redraw.Put(stage, false)
 			return
 		}
 		if !chunks.At(chunk).Released {

@@ -17,15 +17,10 @@ const (
 	maxStandInsPerAccount = 32
 )
 
-// AwaitsQualified reports whether a stage only lacks checks, which nobody is computing and new hosts may not take.
-func (s *Trust) AwaitsQualified(stage task.StageID) bool {
-	return s.awaitsChecks(stage) && s.work.programOf(stage).Fleet.checkers() >= validation.FewCheckers
-}
-
-// standInsDue holds at most once a minute, because appointing scans all reputation records.
+// standInsDue reports whether a stage only lacks checks that new hosts may not take. It holds at most once a minute.
 func (s *Trust) standInsDue(stage task.StageID) bool {
-	return s.cluster.Version >= 3 && s.registry.HostCounts().Ended > 0 && s.AwaitsQualified(stage) &&
-		s.cluster.Now >= s.boundOf(stage).Appointed+minute
+	reserved := s.awaitsChecks(stage) && s.work.programOf(stage).Fleet.checkers() >= validation.FewCheckers
+	return reserved && s.cluster.Version >= 3 && s.registry.HostCounts().Ended > 0 && s.cluster.Now >= s.boundOf(stage).Appointed+minute
 }
 
 // appointStandIns replaces a stage's stand-ins. Hosts that have just ended get any places that are left, so that a gap

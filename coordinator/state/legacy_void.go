@@ -20,8 +20,8 @@ type Void struct {
 	Most uint32 `msgpack:"m"` // votes
 }
 
-// Voiding reports whether votes of lives that are over still stand somewhere.
-func (s *reputation) Voiding() bool { return s.over.Len() > 0 }
+// voiding reports whether votes of lives that are over still stand somewhere.
+func (s *reputation) voiding() bool { return s.over.Len() > 0 }
 
 func (c *Void) apply(s *State) (_ Answer) {
 	s.Trust.void(c)

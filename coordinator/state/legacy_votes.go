@@ -192,8 +192,8 @@ type Bound struct {
 	Inland    uint64                    `msgpack:"i,omitempty"` // of them, by results of one country alone
 	Redraw    uint64                    `msgpack:"w"`           // the next chunk that it has not come to, plus 1; 0: it is done
 
-	StandIns  []task.HostID `msgpack:"d,omitempty" since:"3"` // sorted; replaced but never modified (standins.go)
-	Appointed task.Millis   `msgpack:"e,omitempty" since:"3"` // when they were chosen
+	StandIns  []task.HostID `msgpack:"d,omitempty"` // sorted; replaced but never modified (standins.go)
+	Appointed task.Millis   `msgpack:"e,omitempty"` // when they were chosen
 }
 
 // steps is how many results lie between two looks at the rates: a 200th of the tasks, of which a window has a million

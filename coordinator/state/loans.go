@@ -15,14 +15,14 @@ type LoanID uint32
 // Loan is what a current or former partner's log says about this cluster's machines. It belongs to one pair of log keys,
 // so a new loan begins when either cluster gets a new key.
 type Loan struct {
-	Borrower protocol.ClusterRef  `msgpack:"b" since:"3"`
-	Began    task.Millis          `msgpack:"s" since:"3"`           // the first agreement with a cluster of this ID
-	Ended    task.Millis          `msgpack:"e,omitempty" since:"3"` // 0: the agreement is in force
-	OldKey   bool                 `msgpack:"o,omitempty" since:"3"` // this cluster has since been restored
-	Receipt  protocol.Receipt     `msgpack:"r,omitempty" since:"3"`
-	Verified task.Millis          `msgpack:"v,omitempty" since:"3"` // when Receipt was recorded
-	Problem  protocol.LoanProblem `msgpack:"p,omitempty" since:"3"`
-	Flagged  task.Millis          `msgpack:"f,omitempty" since:"3"` // when Problem was recorded
+	Borrower protocol.ClusterRef  `msgpack:"b"`
+	Began    task.Millis          `msgpack:"s"`           // the first agreement with a cluster of this ID
+	Ended    task.Millis          `msgpack:"e,omitempty"` // 0: the agreement is in force
+	OldKey   bool                 `msgpack:"o,omitempty"` // this cluster has since been restored
+	Receipt  protocol.Receipt     `msgpack:"r,omitempty"`
+	Verified task.Millis          `msgpack:"v,omitempty"` // when Receipt was recorded
+	Problem  protocol.LoanProblem `msgpack:"p,omitempty"`
+	Flagged  task.Millis          `msgpack:"f,omitempty"` // when Problem was recorded
 }
 
 // Loans iterates over all loans, oldest first.

@@ -76,21 +76,6 @@ func (s *Work) announceRelease(stage task.StageID, c uint64) {
 	s.waited(st.Job)
 }
 
-// announceVerdict says that a host was found out by a wrong result, in a job with a bound. It is told with the release
-// of the task: before, nobody may know what others returned (T3).
-func (s *Trust) announceVerdict(a *Attempt) {
-	st := s.work.stages.At(a.Stage)
-	if st.Bound == 0 {
-		return
-	}
-	evidence := task.Sum(s.work.appendLeaf(task.Leaf(uint64(a.Index), a.Exit, a.Output), a.Stage, uint64(a.Index)))
-	s.log.add(&protocol.AnnouncedVerdict{
-		Host: s.registry.hosts.At(a.Host).Key, Program: s.work.programOf(a.Stage).announcedFor(s.work.specs[st.Job]),
-		Job: s.work.jobOf(a.Stage).ID, Level: st.Level, Task: uint64(a.Index),
-		Evidence: s.work.specs[st.Job].Private.Conceal(evidence),
-	})
-}
-
 // Bundle drops the oldest entries of the public log: as a blob, they are on a majority of nodes.
 type Bundle struct {
 	Number uint64      `msgpack:"n"` // of the bundle, from 0

@@ -33,6 +33,7 @@ type InitCluster struct {
 	Operator   task.Key       `msgpack:"o"`
 	Anyone     bool           `msgpack:"a,omitempty"`
 	Publishers []task.Key     `msgpack:"p,omitempty"`
+	Version    uint16         `msgpack:"v,omitempty" since:"5"` // that the cluster starts at; 0 means the first
 }
 
 func (c *InitCluster) apply(s *State) Answer {
@@ -41,6 +42,7 @@ func (c *InitCluster) apply(s *State) Answer {
 	}
 	s.cluster.ID, s.cluster.Secret, s.cluster.Operator = c.ID, c.Secret, c.Operator
 	s.cluster.Anyone, s.cluster.Publishers = c.Anyone, sortedKeys(c.Publishers)
+	s.cluster.Version = c.Version
 	s.cluster.Policy = charter.Default()
 	s.cluster.Day.Number = dayOf(s.cluster.Now)
 	s.Registry.account(c.Operator, "operator")
@@ -175,7 +177,7 @@ var ErrNewer = errors.New("a newer version of sheaf is required; install it, and
 // firstVersion is that of a cluster whose log has raised none.
 const firstVersion uint16 = 1
 
-// RaiseVersion lets the commands of the next version into the log: from here on, a program that does not know it can
+// RaiseVersion lets the commands of a later version into the log: from here on, a program that does not know it can
 // neither follow the log nor become a member. It is proposed once every member knows it, so that machines can be
 // upgraded one by one, and back again until then.
 type RaiseVersion struct {
@@ -188,9 +190,9 @@ func (s *State) Version() uint16 { return max(s.cluster.Version, firstVersion) }
 // Knows is the newest version that a member's program said it knows.
 func (m *Member) Knows() uint16 { return max(m.Version, firstVersion) }
 
-// apply goes up one by one, and only as far as every member follows.
+// apply goes only as far as every member follows. Versions 2 to 4 could be reached only one by one.
 func (c *RaiseVersion) apply(s *State) Answer {
-	if c.Version != s.Version()+1 {
+	if c.Version <= s.Version() || c.Version < convertedSince && c.Version != s.Version()+1 {
 		return refuse(versionNotNext, s.Version(), c.Version)
 	}
 	var behind *Member
@@ -202,14 +204,29 @@ func (c *RaiseVersion) apply(s *State) Answer {
 	if behind != nil {
 		return refuse(nodeBehind, behind.Node, behind.Knows(), c.Version)
 	}
-	s.cluster.Version = c.Version
+	s.raiseTo(c.Version)
 	return Answer{}
 }
 
-// known refuses a command that raises the cluster beyond what this program knows.
+func (s *State) raiseTo(version uint16) {
+	converts := s.cluster.Version < convertedSince && version >= convertedSince
+	s.cluster.Version = version
+	if converts {
+		s.Trust.convertOldJobs()
+	}
+}
+
+// known refuses a command that takes the cluster beyond what this program knows.
 func known(c Command) error {
-	if r, ok := c.(*RaiseVersion); ok && r.Version > Newest {
-		return fmt.Errorf("the cluster was raised to version %d, but this program supports only version %d: %w", r.Version, Newest, ErrNewer)
+	var version uint16
+	switch c := any(c).(type) {
+	case *InitCluster:
+		version = c.Version
+	case *RaiseVersion:
+		version = c.Version
+	}
+	if version > Newest {
+		return fmt.Errorf("the cluster was raised to version %d, but this program supports only version %d: %w", version, Newest, ErrNewer)
 	}
 	return nil
 }

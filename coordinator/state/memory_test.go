@@ -72,7 +72,7 @@ type live struct {
 
 func liveState(b *testing.B) *live {
 	l := &live{b: b, s: state.New(), numbers: map[task.Key]uint64{}}
-	l.do(&state.InitCluster{ID: task.ClusterID{1}, Anyone: true})
+	l.do(&state.InitCluster{ID: task.ClusterID{1}, Anyone: true, Version: state.Newest})
 	l.do(&state.CreateProject{Request: l.request(publisher), Name: "science"})
 	l.do(&state.Publish{Request: l.request(publisher), Project: "science", App: "app", Program: program, Meter: 1})
 	l.do(&state.SubmitJob{Request: l.request(publisher), Project: "science", Spec: protocol.EncodeSpec(spec(task.MaxTasks, 2))})
@@ -124,15 +124,6 @@ func (l *live) report(host int, from uint64, ids []task.AttemptID) {
 }
 
 func (l *live) finish(chunk uint64) {
-	j := &state.Judge{}
-	for i := chunk * state.ChunkTasks; i < (chunk+1)*state.ChunkTasks; i++ {
-		l.s.Attempts(1, i, func(id task.AttemptID, _ *state.Attempt) {
-			if len(j.Verdicts) == 0 || j.Verdicts[len(j.Verdicts)-1].Index != i {
-				j.Verdicts = append(j.Verdicts, state.Verdict{Stage: 1, Index: i, Winner: id})
-			}
-		})
-	}
-	l.do(j)
 	l.do(&state.Release{Stage: 1, Chunk: chunk})
 	kept, _ := l.s.Collect(1, chunk, new(state.SheafRoom))
 	l.do(&state.Seal{Stage: 1, Chunk: chunk, Sheaf: kept.Digest()})

@@ -49,8 +49,6 @@ func TestNativeResultsArePaidForTheLeastWork(t *testing.T) {
 	}
 	w.report(b, worked(y[0], 1, 7))
 	w.report(c, worked(z[0], 1, 1_000_000))
-	i, _ := w.s.Ripe(stage, 0)
-	w.apply(&state.Judge{Verdicts: []state.Verdict{w.verdict(1, stage, i)}})
 	for h, want := range map[task.Key]int64{a: 7, b: 7, c: 7, d: 0} {
 		if _, r, _ := w.s.HostByKey(h); r.Pending != want {
 			t.Errorf("host %s has %d pending, want %d", h, r.Pending, want)

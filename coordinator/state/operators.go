@@ -19,6 +19,14 @@ func (c *Cluster) AllOperators() []protocol.Operator {
 
 // Role is what a key may do as an operator. The zero key, a reader's who has not signed, has none.
 func (c *Cluster) Role(key task.Key) protocol.Role {
+	if c.Restricts(key) {
+		return protocol.RoleNone
+	}
+	return c.listedRole(key)
+}
+
+// listedRole is the role that a key was given, even if that must wait for a restore to be confirmed.
+func (c *Cluster) listedRole(key task.Key) protocol.Role {
 	if len(c.Operators) == 0 && key == c.Operator && !key.IsZero() {
 		return protocol.RoleAdmin
 	}
@@ -56,7 +64,7 @@ func (c *SetOperator) apply(s *State) Answer {
 		return refusal(why)
 	}
 	o, all := c.Operator, s.cluster.AllOperators()
-	at, had := placeOf(all, o.Key), s.cluster.Role(o.Key)
+	at, had := placeOf(all, o.Key), s.cluster.listedRole(o.Key)
 	switch {
 	case at < 0 && o.Role == protocol.RoleNone:
 		return Answer{Existed: true}
@@ -100,7 +108,7 @@ func (c *ReplaceOperator) apply(s *State) Answer {
 		return refuse(noSuchOperator, c.Lost)
 	case c.Lost == c.Request.Key:
 		return Answer{Existed: true}
-	case s.cluster.Role(c.Request.Key) != protocol.RoleNone:
+	case s.cluster.listedRole(c.Request.Key) != protocol.RoleNone:
 		return refuse(alreadyOperator, c.Request.Key)
 	}
 	all[at].Key = c.Request.Key

@@ -9,8 +9,7 @@ import (
 )
 
 func newSpotCheckedJob(t *testing.T, version uint16, tasks int64) sampledJob {
-	w := newWorld(t)
-	w.raiseTo(version)
+	w := newWorldAt(t, version)
 	for _, n := range []byte{10, 11, 20, 30, 40} { // the first two share an account
 		w.host(n)
 	}

@@ -35,7 +35,7 @@ func overflowedState(t *testing.T) *State {
 		Check:  task.Check{Replicate: 1, MaxAttempts: 1},
 		Limits: task.Limits{Work: 1e9, Memory: 1 << 20, Output: 1 << 20, Wall: 60_000, Deadline: 10_000},
 	}
-	do(&InitCluster{ID: task.ClusterID{1}, Anyone: true})
+	do(&InitCluster{ID: task.ClusterID{1}, Anyone: true, Version: Newest})
 	do(&CreateProject{Request: request(publisher), Name: "science"})
 	do(&Publish{Request: request(publisher), Project: "science", App: "app", Program: program, Meter: 1})
 	do(&SubmitJob{Request: request(publisher), Project: "science", Spec: protocol.EncodeSpec(spec)})
@@ -44,15 +44,13 @@ func overflowedState(t *testing.T) *State {
 	for i := range uint64(600) {
 		x.Assign = append(x.Assign, Assignment{Stage: 1, Index: i})
 	}
-	report, judge := &Exchange{Request: request(host)}, &Judge{}
+	report := &Exchange{Request: request(host)}
 	for i, id := range do(x).Attempts {
 		if i != 7 && i != 100 && i != 599 {
 			report.Reports = append(report.Reports, Report{Attempt: id, Work: 1})
-			judge.Verdicts = append(judge.Verdicts, Verdict{Stage: 1, Index: uint64(i), Winner: id})
 		}
 	}
 	do(report)
-	do(judge)
 	do(&Overflow{Stage: 1})
 	do(&Seal{Stage: 1, Sheaf: task.Digest{5}})
 	if !s.Work.overflow.At(1).Sealed {

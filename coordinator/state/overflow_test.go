@@ -53,7 +53,6 @@ func newStraggling(t *testing.T, late []uint64) *straggling {
 		}
 		s.report(host, reports...)
 	}
-	s.judgeAll()
 	return s
 }
 
@@ -63,16 +62,6 @@ func (s *straggling) right(h int, i uint64) state.Report {
 	r.Output[1] = byte(i >> 8)
 	r.Exit = task.Exit(i % 2)
 	return r
-}
-
-// judgeAll judges every ripe task in one entry.
-func (s *straggling) judgeAll() {
-	n := s.s.ActiveJobs()[0]
-	j := &state.Judge{}
-	for i, ok := s.s.Ripe(s.stage, 0); ok; i, ok = s.s.Ripe(s.stage, i+1) {
-		j.Verdicts = append(j.Verdicts, s.verdict(n, s.stage, i))
-	}
-	s.apply(j)
 }
 
 // seal seals what is due of a chunk, and keeps the sheaf.
@@ -91,7 +80,6 @@ func (s *straggling) rest() {
 		}
 		s.report(host, reports...)
 	}
-	s.judgeAll()
 	s.apply(&state.Release{Stage: s.stage, Chunk: 1})
 	s.seal(1)
 }
@@ -183,7 +171,6 @@ func TestStragglersDoNotPinTheirChunk(t *testing.T) {
 	}
 	wantAcks(t, s.report(s.b, s.right(1, 301), s.right(1, 4095)), protocol.AckAccepted, protocol.AckAccepted)
 	s.s = s.copied()
-	s.judgeAll()
 	if c, ok := s.s.NextReleasable(s.stage, 0); !ok || c != 0 {
 		t.Fatal("every straggler has its verdict, and the chunk cannot be released")
 	}
@@ -225,7 +212,6 @@ func TestCancelledJobDropsItsStragglers(t *testing.T) {
 			s.seal(0)
 		}
 		s.report(s.b, s.right(1, 5))
-		s.judgeAll()
 		j, _ := s.s.Job(1)
 		s.must(&state.CancelJob{Request: s.request(publisher), Job: j.ID})
 		for stage, chunk, ok := s.s.NextSealable(0, 0); ok; stage, chunk, ok = s.s.NextSealable(0, 0) {

@@ -94,9 +94,6 @@ func (s *State) setPartners(all []protocol.Partner, closing *protocol.Closing, b
 // the cluster is moving is dropped: it names coordinators and a key that the restore has replaced.
 func (s *State) renewPartners(formerID task.ClusterID) {
 	p := s.cluster.Partners
-	if p.Version == 0 && Fit(&ChangePartners{}, s.Version()) != nil { // older programs may yet join
-		return
-	}
 	if p.Changed == 0 { // there is nothing to log, but borrowed machines must notice the new key
 		s.cluster.Partners.Version = s.cluster.nextListVersion()
 		return

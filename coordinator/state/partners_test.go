@@ -58,7 +58,6 @@ func TestPartnerKeyChangesOnlyOnRequest(t *testing.T) {
 // A cluster that only borrows has never changed its list.
 func TestRestoredEmptyListHasANewVersion(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	for range 2 {
 		before := w.s.Cluster().Partners.Version
 		err := w.s.Renew(state.Renewal{Secret: make([]byte, 32), Now: w.now})

@@ -8,8 +8,8 @@ import (
 // Picture is a project's picture or the cluster's logo. It is small enough to be part of the state rather than a blob,
 // so snapshots and backups include it, and removing it leaves no copy for mirrors to serve. It is never modified.
 type Picture struct {
-	File   []byte      `msgpack:"f,omitempty" since:"3"`
-	Digest task.Digest `msgpack:"d" since:"3"`
+	File   []byte      `msgpack:"f,omitempty"`
+	Digest task.Digest `msgpack:"d"`
 }
 
 func newPicture(file []byte) *Picture { return &Picture{File: file, Digest: task.Sum(file)} }

@@ -25,9 +25,9 @@ const heldScan = 1024
 
 // ClassVote is the extra state of an attempt at a pinned stage.
 type ClassVote struct {
-	Class    pinned.Set  `msgpack:"c,omitempty" since:"3"` // of its host, when it was assigned
-	Reported task.Millis `msgpack:"r,omitempty" since:"3"` // when its result arrived, in service time
-	Wins     bool        `msgpack:"w,omitempty" since:"3"` // marks one vote for the result that reached the quorum first
+	Class    pinned.Set  `msgpack:"c,omitempty"` // of its host, when it was assigned
+	Reported task.Millis `msgpack:"r,omitempty"` // when its result arrived, in service time
+	Wins     bool        `msgpack:"w,omitempty"` // marks one vote for the result that reached the quorum first
 }
 
 // ClassDifference records how a job's results have differed between CPU classes.

@@ -40,7 +40,6 @@ type pinnedWorld struct {
 
 func newPinnedWorld(t *testing.T, s *task.JobSpec) *pinnedWorld {
 	w := newWorld(t)
-	w.raise()
 	w.must(&state.Publish{Request: w.request(publisher), Project: "science", App: "app", Program: program, Meter: s.Meter, Image: true})
 	return &pinnedWorld{world: w, stage: w.s.CurrentStage(w.submit(s))}
 }
@@ -222,21 +221,6 @@ func TestPinnedImageNeedsLevel3(t *testing.T) {
 			t.Errorf("bound %d: a CPU of level 2 got the task", bound)
 		}
 		w.take(w.join('B'))
-	}
-}
-
-func TestR4NewImagesWaitForVersion3(t *testing.T) {
-	for meter, want := range map[uint16]uint16{task.MeterImageAMD64: 2, task.MeterImage2AMD64: 3, task.MeterImage2ARM64: 3, task.MeterPinnedAMD64: 3} {
-		s := pinnedSpec(1, 2)
-		s.Meter = meter
-		chain := &task.Chain{Steps: []task.Step{{Name: "step", Job: *s}}}
-		for _, c := range []state.Command{
-			&state.Publish{Meter: meter, Image: true}, &state.SubmitJob{Spec: protocol.EncodeSpec(s)}, &state.SubmitChain{Chain: protocol.EncodeChain(chain)},
-		} {
-			if got := state.Since(c); got != want {
-				t.Errorf("%T with meter %#x needs version %d, want %d", c, meter, got, want)
-			}
-		}
 	}
 }
 

@@ -80,7 +80,7 @@ func (s *Work) MayHave(stage task.StageID, i uint64, host task.HostID) bool {
 	h := s.registry.hosts.At(host)
 	switch standing := s.trust.StandingAt(stage, host); {
 	case standing == validation.Barred, standing == validation.Unfit,
-		s.Taken(stage, i, host, s.cluster.Voter(h.Account, h.Facts.Machine)), s.trust.HasBound(stage) && s.Near(stage, i, host):
+		s.Taken(stage, i, host, s.cluster.Voter(h.Account, h.Facts.Machine)), s.trust.HasBound(stage) && s.near(stage, i, host):
 		return false
 	case standing == validation.Repeats:
 		return t.State == TaskAccepted && t.Reported > 1 && t.Tries < mostRepeated
@@ -88,20 +88,6 @@ func (s *Work) MayHave(stage task.StageID, i uint64, host task.HostID) bool {
 		return false
 	}
 	return t.State == TaskLive && t.Want > 0 && !t.Disputed
-}
-
-// knownScan bounds how many tasks Known looks at.
-const knownScan = 256
-
-// Known finds a task, from a number on, whose result others confirmed and that a host on trial may repeat. It looks at
-// the next few only.
-func (s *Work) Known(stage task.StageID, from uint64, host task.HostID) (uint64, bool) {
-	for i := from; i < min(from+knownScan, s.tasks[stage].tasks.Len()); i++ {
-		if s.hasRecord(stage, i) && !s.taskReleased(stage, i) && s.MayHave(stage, i, host) {
-			return i, true
-		}
-	}
-	return 0, false
 }
 
 // Whoever decides what is right had better not all be in one country: what is usual, ordered or forbidden there would
@@ -120,30 +106,4 @@ func (s *State) Lands(stage task.StageID, i uint64, country task.Region) (here, 
 		}
 	}
 	return here, elsewhere
-}
-
-// Inland reports whether half of a stage's audits were decided within one country each, so that the next one had better
-// not be. It has a bound.
-func (s *auditor) Inland(stage task.StageID) bool {
-	b := s.boundOf(stage)
-	return b != nil && 2*b.Inland >= max(b.Checked, 1)
-}
-
-// countInland counts a task that was accepted because several results agree.
-func (s *Trust) countInland(stage task.StageID, t *Task) {
-	var first task.Region
-	seen, known, abroad := false, false, false
-	for _, a := range s.votesOf(t) {
-		country := s.registry.hosts.At(a.Host).Facts.Region.Country()
-		abroad = abroad || seen && country != first
-		first, seen, known = country, true, known || country != ""
-	}
-	if !known {
-		return
-	}
-	b := s.editBound(stage)
-	b.Checked++
-	if !abroad {
-		b.Inland++
-	}
 }

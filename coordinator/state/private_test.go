@@ -17,7 +17,6 @@ func (w *world) submitPrivate() task.JobNumber {
 
 func TestThePolicyPublishesOnlyJobsWhoseOwnersAgreed(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	earlier := w.submitPrivate()
 	p := w.s.Cluster().Policy
 	p.Private = 30
@@ -48,7 +47,6 @@ func (w *world) chainOf(steps ...task.Step) state.Command {
 
 func TestAStepReadsOnlyWhatItsReadersMay(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	source, _ := w.s.Job(w.submitPrivate())
 	step := task.Step{Name: "only", Job: *spec(2, 2), After: []task.Link{{Name: "source", Job: source.ID}}}
 	if w.s.MayFollow(publisher, &step, step.After[0]) {
@@ -72,7 +70,6 @@ func TestAStepReadsOnlyWhatItsReadersMay(t *testing.T) {
 // A published sweep's later jobs are public at once. That suits a retry, but not a job that was meant to be private.
 func TestANewPrivateJobCannotContinueAPublishedSweep(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	first, _ := w.s.Job(w.submitPrivate())
 	id := first.ID
 	sequel := func(salt byte) state.Command {
@@ -92,7 +89,6 @@ func TestANewPrivateJobCannotContinueAPublishedSweep(t *testing.T) {
 
 func TestAnInvitationWorksOnceAndExpires(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	set := func(by task.Key, a protocol.SetAccess) state.Command {
 		return &state.SetAccess{Request: w.request(by), Access: a}
 	}

@@ -31,25 +31,6 @@ func (s *Work) couldCopy(stage task.StageID, i uint64, account task.AccountID) b
 	return account == s.jobOf(stage).Account && s.disclosed(stage, i)
 }
 
-// disclose lets the publisher read a result that was accepted at a stage with a bound. It may have to be checked later,
-// so it stays hidden where the publisher's machines may be the only ones left for that.
-func (s *Trust) disclose(stage task.StageID, i uint64) {
-	j := s.work.jobOf(stage)
-	if j.ShowsProvisional() && (s.registry.dispensable(j.Account) || s.work.returnedBy(stage, i, j.Account)) {
-		s.work.tasks[stage].audits.Edit(i).Disclosed = true
-	}
-}
-
-// returnedBy reports whether an account has returned a result of a task.
-func (s *Work) returnedBy(stage task.StageID, i uint64, account task.AccountID) bool {
-	for _, a := range s.attemptsAt(stage, i) {
-		if a.hasResult() && s.registry.hosts.At(a.Host).Account == account {
-			return true
-		}
-	}
-	return false
-}
-
 // provisional reports whether a task has a verdict that its publisher may read, and nobody else.
 func (s *Work) provisional(stage task.StageID, i uint64) bool {
 	if !s.hasRecord(stage, i) {

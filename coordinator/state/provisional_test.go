@@ -14,7 +14,6 @@ import (
 func (w *world) copiesNothing(read map[place]int) {
 	own, _ := w.s.AccountByKey(publisher)
 	for _, n := range w.s.ActiveJobs() {
-		j, _ := w.s.Job(n)
 		stage := w.s.CurrentStage(n)
 		shown := w.s.Work.Provisional(stage, 0, w.s.Stage(stage).Cursor, &w.room)
 		for i := range w.s.Stage(stage).Cursor {
@@ -29,7 +28,7 @@ func (w *world) copiesNothing(read map[place]int) {
 			}
 			if t := shown.Task(i); t != nil && t.Fail == 0 {
 				read[place{stage, i}] = results
-			} else if _, was := read[place{stage, i}]; was && j.Sampled() {
+			} else if _, was := read[place{stage, i}]; was {
 				read[place{stage, i}] = math.MaxInt // its machines may be the only honest ones left to replace a withdrawn result
 			}
 		}
@@ -37,24 +36,17 @@ func (w *world) copiesNothing(read map[place]int) {
 }
 
 func TestPublisherEarnsNothingWithAResultThatItCouldRead(t *testing.T) {
-	for _, raised := range []bool{false, true} {
-		w := newWorld(t)
-		if raised {
-			w.raise()
-		}
-		own := key(1)
-		w.must(&state.Enrol{Request: w.request(own), Account: publisher, HostName: "own"})
-		w.submit(spec(2, 3))
-		held := w.give(own, 1, 0, 1)
-		for _, h := range []task.Key{w.host(10), w.host(20)} {
-			w.report(h, result(w.give(h, 1, 0)[0], 1))
-		}
-		w.lead()
-		readable := w.s.Work.Provisional(1, 0, 2, &w.room).Task(0) != nil
-		acks := w.report(own, result(held[0], 1), result(held[1], 1))
-		_, h, _ := w.s.HostByKey(own)
-		if readable != raised || (acks[0] == protocol.AckUnneeded) != raised || (h.Pending == 0) != raised || acks[1] != protocol.AckAccepted {
-			t.Errorf("version %d: readable %v, answers %v, credit %d", w.s.Version(), readable, acks, h.Pending)
-		}
+	w := newWorld(t)
+	own := key(1)
+	w.must(&state.Enrol{Request: w.request(own), Account: publisher, HostName: "own"})
+	w.submit(spec(2, 3))
+	held := w.give(own, 1, 0, 1)
+	for _, h := range []task.Key{w.host(10), w.host(20)} {
+		w.report(h, result(w.give(h, 1, 0)[0], 1))
 	}
+	if w.s.Work.Provisional(1, 0, 2, &w.room).Task(0) == nil {
+		t.Fatal("the publisher cannot read the accepted result")
+	}
+	wantAcks(t, w.report(own, result(held[0], 1), result(held[1], 1)), protocol.AckUnneeded, protocol.AckAccepted)
+	w.wantHost(own, 0, 0, 0, 0)
 }

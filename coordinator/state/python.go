@@ -17,7 +17,7 @@ func (s *State) Python() protocol.PythonView {
 func (s *State) adminsProgram(name string) task.Digest {
 	for id := s.Registry.versions.Len() - 1; id > 0; id-- {
 		v, app := s.ProgramVersion(id)
-		if app.Name == name && !v.Private && s.cluster.Role(s.Account(s.Project(app.Project).Owner).Key) == protocol.RoleAdmin {
+		if app.Name == name && !v.Private && s.cluster.listedRole(s.Account(s.Project(app.Project).Owner).Key) == protocol.RoleAdmin {
 			return v.Program
 		}
 	}

@@ -28,8 +28,10 @@ type chaos struct {
 	sorted                         int // how often results were compared
 }
 
-func newChaos(t testing.TB, seed uint64) *chaos {
-	c := &chaos{world: newWorld(t), rnd: rand.New(rand.NewPCG(seed, 1)), held: map[task.Key][]task.AttemptID{}}
+func newChaos(t testing.TB, seed uint64) *chaos { return chaosIn(newWorld(t), seed) }
+
+func chaosIn(w *world, seed uint64) *chaos {
+	c := &chaos{world: w, rnd: rand.New(rand.NewPCG(seed, 1)), held: map[task.Key][]task.AttemptID{}}
 	for i := range byte(6) {
 		c.machine(10+5*i, "amd64", string('x'+rune(i%2))) // each account has two hosts, one of each class
 	}
@@ -53,7 +55,7 @@ func (c *chaos) step() {
 		} else if c.rnd.IntN(3) == 0 {
 			s = compared(s)
 		}
-		if s.Meter == task.MeterLinuxAMD64 && c.version >= 4 && s.Split.Range.To%2 == 0 {
+		if s.Meter == task.MeterLinuxAMD64 && s.Split.Range.To%2 == 0 {
 			s.BOINC, s.Setup = &task.BOINCApp{Name: "app", Work: 7e9}, &task.Setup{Workspace: &task.Workspace{Results: []string{"a", "b"}}}
 		}
 		c.submit(s)
@@ -63,7 +65,7 @@ func (c *chaos) step() {
 		c.now += task.Millis(c.rnd.IntN(8000))
 		c.apply(&state.Expire{Attempts: c.s.Work.Expired(c.now, 3)})
 		c.overtakeSome()
-		if c.now%5 == 0 && state.Fit(&state.Leap{}, c.version) == nil {
+		if c.now%5 == 0 {
 			c.apply(&state.Leap{To: c.now + c.now%7*8*3_600_000})
 			c.now = c.s.Cluster().Now
 		}
@@ -126,7 +128,7 @@ func (c *chaos) exchange() {
 	x := &state.Exchange{Request: c.request(h), Word: c.word()}
 	var rest []task.AttemptID
 	for _, id := range c.held[h] {
-		if n := byte(id); c.version >= 4 && n%4 != 0 { // most attempts have no use for a file
+		if n := byte(id); n%4 != 0 { // most attempts have no use for a file
 			c.apply(&state.AddOutput{Attempt: id, File: task.OutputFile{Name: "out/" + string('a'+rune(n%2)), Digest: task.Digest{n % 3}}, Version: uint32(n % 2)})
 		}
 		switch c.rnd.IntN(8) {
@@ -187,14 +189,7 @@ func (c *chaos) leadOnce() {
 	c.examineSome()
 	for _, n := range append([]task.JobNumber(nil), c.s.ActiveJobs()...) {
 		stage := c.s.CurrentStage(n)
-		j := &state.Judge{}
-		for i, ok := c.s.Ripe(stage, 0); ok; i, ok = c.s.Ripe(stage, i+1) {
-			j.Verdicts = append(j.Verdicts, c.verdict(n, stage, i))
-		}
-		// Verdicts that do not hold must change nothing.
-		j.Verdicts = append(j.Verdicts, state.Verdict{Stage: stage, Index: c.rnd.Uint64N(8), Winner: task.AttemptID(1 + c.rnd.IntN(50))},
-			state.Verdict{Stage: stage, Index: c.rnd.Uint64N(8)}, state.Verdict{Stage: 77, Index: 1, More: 1})
-		c.apply(j, &state.Release{Stage: stage, Chunk: 0}, &state.Release{Stage: stage, Chunk: 5})
+		c.apply(&state.Release{Stage: stage, Chunk: 0}, &state.Release{Stage: stage, Chunk: 5})
 		if c.rnd.IntN(4) == 0 {
 			if _, ok := c.s.NextLagging(stage, 0); ok {
 				c.overflowed++
@@ -236,15 +231,7 @@ func (c *chaos) examineSome() {
 	c.apply(append(conclude, &state.Conclude{Job: 1}, &state.Conclude{Job: 999})...)
 	for _, n := range append([]task.JobNumber(nil), c.s.ActiveJobs()...) {
 		stage := c.s.CurrentStage(n)
-		x := &state.Examine{Stage: stage, Index: task.Digest{1}}
-		for i, ok := c.s.Ripe(stage, 0); ok; i, ok = c.s.Ripe(stage, i+1) {
-			c.s.Attempts(stage, i, func(id task.AttemptID, a *state.Attempt) {
-				if a.State == state.AttemptReported {
-					x.Exams = append(x.Exams, state.Exam{Index: i, Attempt: id, Host: a.Host})
-				}
-			})
-		}
-		c.apply(x, &state.Examine{Stage: stage, Index: task.Digest{1}, Exams: []state.Exam{{Attempt: 1}}}, c.comparison(stage))
+		c.apply(c.proofs(stage), &state.Examine{Stage: stage, Index: task.Digest{1}, Exams: []state.Exam{{Attempt: 1}}}, c.comparison(stage))
 	}
 }
 
@@ -276,7 +263,7 @@ var long = flag.Bool("long", false, "play three times as many random logs")
 // world checks them), snapshots give the state back, and a restored replica
 // goes on exactly as the others (R3).
 func TestInvariantsHoldUnderChaos(t *testing.T) {
-	seeds := uint64(4)
+	seeds := uint64(6)
 	if *long {
 		seeds = 12
 	}
@@ -286,10 +273,7 @@ func TestInvariantsHoldUnderChaos(t *testing.T) {
 		if seed%4 == 0 {
 			c.smallJobs(250) // nearly a bundle of the public log
 		}
-		for n := range 400 {
-			if n == 150 && seed%2 == 1 {
-				c.raise() // older jobs go on by the older rules
-			}
+		for range 400 {
 			c.step()
 			c.placed()
 			if t.Failed() {

@@ -34,21 +34,21 @@ type Cluster struct {
 	Mirrors []protocol.Mirror               `msgpack:"b,omitempty"` // of public blobs, that clients hear of
 	Asking  [charter.Classes]task.Millis    `msgpack:"j"`           // since when a class has had work waiting; 0: it has none
 	// By how much cluster time has leapt over outages, in all, and where the last leap ended.
-	Leapt   task.Millis `msgpack:"L,omitempty" since:"2"`
-	Resumed task.Millis `msgpack:"R,omitempty" since:"2"`
+	Leapt   task.Millis `msgpack:"L,omitempty"`
+	Resumed task.Millis `msgpack:"R,omitempty"`
 	// Operators are the keys with a role. Until they are first changed there are none, and Operator is the only admin.
-	Operators []protocol.Operator `msgpack:"O,omitempty" since:"2"`
+	Operators []protocol.Operator `msgpack:"O,omitempty"`
 	// Sites are the trusted sites, in the order in which they were added.
-	Sites []task.AccountID `msgpack:"TS,omitempty" since:"3"`
+	Sites []task.AccountID `msgpack:"TS,omitempty"`
 
-	Profile  Profile               `msgpack:"F,omitempty" since:"3"`
-	Partners protocol.Partnerships `msgpack:"pa,omitempty" since:"3"` // see setPartners
+	Profile  Profile               `msgpack:"F,omitempty"`
+	Partners protocol.Partnerships `msgpack:"pa,omitempty"` // see setPartners
 	// When lenders' totals were last announced, and how many jobs had ended by then.
-	BorrowedAt   task.Millis `msgpack:"G,omitempty" since:"3"`
-	BorrowedJobs uint64      `msgpack:"J,omitempty" since:"3"`
+	BorrowedAt   task.Millis `msgpack:"G,omitempty"`
+	BorrowedJobs uint64      `msgpack:"J,omitempty"`
 
-	MinClient        string            `msgpack:"C,omitempty" since:"3"`  // see SetMinClient; "": all clients get work
-	BoincApplication *BoincApplication `msgpack:"B,omitempty" since:"3"`  // nil: only nodes with --boinc serve BOINC
+	MinClient        string            `msgpack:"C,omitempty"`            // see SetMinClient; "": all clients get work
+	BoincApplication *BoincApplication `msgpack:"B,omitempty"`            // nil: only nodes with --boinc serve BOINC
 	BoincOrigin      *BoincOrigin      `msgpack:"BO,omitempty" since:"4"` // nil unless a BOINC project has moved here
 
 	Attendance Attendance `msgpack:"E,omitempty" since:"4"`
@@ -92,11 +92,11 @@ type Account struct {
 	// ask to be listed.
 	Listed string `msgpack:"l,omitempty"`
 	Team   string `msgpack:"t,omitempty"`
-	Ban    *Ban   `msgpack:"x,omitempty" since:"2"` // the last one, which may have ended
+	Ban    *Ban   `msgpack:"x,omitempty"` // the last one, which may have ended
 	// TeamName is how the team with the key Team is spelled, if that is more than a handle.
-	TeamName string `msgpack:"T,omitempty" since:"3"`
+	TeamName string `msgpack:"T,omitempty"`
 	// Site is its name as a trusted site. It outlasts the trust (Cluster.Sites), because jobs still name the site.
-	Site string `msgpack:"TS,omitempty" since:"3"`
+	Site string `msgpack:"TS,omitempty"`
 	// Approved lets it use the cluster even if that is for members only.
 	Approved bool `msgpack:"A,omitempty" since:"4"`
 	// SignOuts counts how often it has signed out of the website. A cookie works only while this stays the same.
@@ -118,18 +118,18 @@ type Host struct {
 	Earned  int64              `msgpack:"e"`           // credit
 	Changed task.Millis        `msgpack:"t,omitempty"` // when it last turned out to be a machine of another class
 	Struck  task.VersionID     `msgpack:"b,omitempty"` // the program for which it returned a wrong result, the latest; 0: none
-	Network uint32             `msgpack:"g,omitempty"` // where it is (State.Network); 0: that says nothing
+	Network uint32             `msgpack:"g,omitempty"` // a keyed hash of its network, which old jobs with a bound used; 0: none
 	Referee task.ProjectID     `msgpack:"r,omitempty"` // the project of its owner's whose disputes it settles, and does nothing else; 0: none
 	Grams   uint16             `msgpack:"m,omitempty"` // of CO2e that a kWh costs there, about; 0: not known
 	// Ban is the last one of its own, which may have ended. See Registry.HostBanned.
-	Ban *Ban `msgpack:"x,omitempty" since:"2"`
+	Ban *Ban `msgpack:"x,omitempty"`
 	// Lender is the cluster that referred it at its last enrolment, or nil.
-	Lender *Referral `msgpack:"R,omitempty" since:"3"`
+	Lender *Referral `msgpack:"R,omitempty"`
 	// Leapt is Cluster.Leapt as it was at Seen, so Seen - Leapt is service time. Older versions leave it 0, which can only
 	// delay the host's retirement.
-	Leapt task.Millis `msgpack:"L,omitempty" since:"3"`
+	Leapt task.Millis `msgpack:"L,omitempty"`
 	// Closed is set from a farewell or CloseHosts until the next exchange. The host does not count as online meanwhile.
-	Closed bool `msgpack:"C,omitempty" since:"3"`
+	Closed bool `msgpack:"C,omitempty"`
 	// Streak counts its results since it last disagreed with another host, up to validation.Experienced.
 	Streak uint8 `msgpack:"S,omitempty" since:"4"`
 	// Folded marks a record that stands for batch hosts that have ended. See FoldHosts.
@@ -154,8 +154,8 @@ type Project struct {
 	Used        uint64         `msgpack:"e,omitempty"` // of the fleet, in credits: halved in usageHalves days, up to the present one
 	Today       uint64         `msgpack:"t,omitempty"` // on the present one
 
-	Picture *Picture                 `msgpack:"P,omitempty" since:"3"`
-	Profile *protocol.ProjectProfile `msgpack:"F,omitempty" since:"3"` // replaced, but never modified
+	Picture *Picture                 `msgpack:"P,omitempty"`
+	Profile *protocol.ProjectProfile `msgpack:"F,omitempty"` // replaced, but never modified
 
 	Attendance Attendance `msgpack:"E,omitempty" since:"4"`
 	Imported   int64      `msgpack:"I,omitempty" since:"4"` // the other side of the credit that came from a BOINC server
@@ -222,36 +222,37 @@ type Job struct {
 	Carbon    uint64         `msgpack:"k,omitempty"` // the same, each credit times Host.Grams
 	Terms     Terms          `msgpack:"j"`
 	Moved     task.Millis    `msgpack:"m"` // when a task of it was last handed out, or brought a result
-	// Rules is the version of the cluster when it was submitted, or 0 for the first: it goes by the rules of that
-	// version to its end.
-	Rules uint16 `msgpack:"d,omitempty" since:"2"`
+	// Rules is the cluster's version when the job was submitted, or 0 for the first. A converted job has 4.
+	Rules uint16 `msgpack:"d,omitempty"`
 	// Whole: it is a round, so its reduction begins only if every task ended with 0.
-	Whole bool `msgpack:"A,omitempty" since:"2"`
+	Whole bool `msgpack:"A,omitempty"`
 	// Cluster.Leapt when it was submitted, and when it ended.
-	LeaptAtStart task.Millis `msgpack:"L,omitempty" since:"2"`
-	LeaptAtEnd   task.Millis `msgpack:"M,omitempty" since:"2"`
+	LeaptAtStart task.Millis `msgpack:"L,omitempty"`
+	LeaptAtEnd   task.Millis `msgpack:"M,omitempty"`
 	// Excused is how many of Attempts were.
-	Excused uint64 `msgpack:"E,omitempty" since:"2"`
+	Excused uint64 `msgpack:"E,omitempty"`
 	// Where results count once they are accepted: how many of Returned are, and how many came from hosts with credit.
-	Counted  uint64 `msgpack:"C,omitempty" since:"2"`
-	Credible uint64 `msgpack:"D,omitempty" since:"2"`
+	Counted  uint64 `msgpack:"C,omitempty"`
+	Credible uint64 `msgpack:"D,omitempty"`
 	// Reason is why an operator cancelled it.
-	Reason string `msgpack:"R,omitempty" since:"2"`
+	Reason string `msgpack:"R,omitempty"`
 	// Retention is how long its results are kept. That of a round is its chain's, once that is forgotten.
-	Retention Retention `msgpack:"K,omitempty" since:"2"`
+	Retention Retention `msgpack:"K,omitempty"`
 	// Stored is the bytes of its sheaves, packs and large outputs, with those of its examinations.
-	Stored uint64 `msgpack:"S,omitempty" since:"2"`
+	Stored uint64 `msgpack:"S,omitempty"`
 	// Classes is set once results of its pinned image have differed between CPU classes.
-	Classes ClassDifference `msgpack:"P,omitempty" since:"3"`
+	Classes ClassDifference `msgpack:"P,omitempty"`
 	// Sites counts its final results that were confirmed within a trusted site.
-	Sites []SiteCount `msgpack:"TS,omitempty" since:"3"`
+	Sites []SiteCount `msgpack:"TS,omitempty"`
 
 	Refereeing Refereeing `msgpack:"F,omitempty" since:"4"`
 	Access     Access     `msgpack:"X,omitempty" since:"4"`
+	Converted  bool       `msgpack:"V,omitempty" since:"5"` // it began under the rules before version 4 (legacy_convert.go)
+	Unmeasured bool       `msgpack:"U,omitempty" since:"5"` // it was converted from version 1; see Measured
 }
 
 // Measured reports whether Stored has all of a job's results: Seal did not always say their size.
-func (j *Job) Measured() bool { return j.Rules >= 2 }
+func (j *Job) Measured() bool { return j.Rules >= 2 && !j.Unmeasured }
 
 // Stage is one level of a job: its split, or a level of its reduction. Its tasks below Cursor have records; the others
 // have not been touched.
@@ -277,9 +278,9 @@ type Stage struct {
 	Bound          uint32 `msgpack:"b,omitempty"` // place of what there is of its bound on wrong results; 0: it has none
 	// Of a job that takes over earlier results: for how many of its last tasks none were searched yet, how many of
 	// Accepted it took over, and how many others were handed out.
-	Unsearched uint64 `msgpack:"w,omitempty" since:"2"`
-	Reused     uint64 `msgpack:"y,omitempty" since:"2"`
-	Given      uint64 `msgpack:"g,omitempty" since:"2"`
+	Unsearched uint64 `msgpack:"w,omitempty"`
+	Reused     uint64 `msgpack:"y,omitempty"`
+	Given      uint64 `msgpack:"g,omitempty"`
 
 	Sampling Sampling `msgpack:"S,omitempty" since:"4"`
 }
@@ -300,7 +301,7 @@ type Chunk struct {
 	Sheaf    task.Digest `msgpack:"h"`           // holds results and evidence, once sealed; of an unreleased chunk, the provisional ones, if any
 	Begun    uint64      `msgpack:"b,omitempty"` // with a bound: the app version's first results (Fleet.Firsts) when the last task was begun
 	// Results that its tasks have from earlier jobs, in order, until they are sealed.
-	Reused []Reused `msgpack:"u,omitempty" since:"2"`
+	Reused []Reused `msgpack:"u,omitempty"`
 	// Rulings on its tasks, in order, until they are sealed. The list is replaced, but never modified.
 	Rulings []Ruling `msgpack:"R,omitempty" since:"4"`
 	// Quorums has two bits for each task, and is kept in the same way. See taskTable.quorum.

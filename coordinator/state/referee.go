@@ -5,7 +5,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
-	"github.com/sheafgrid/sheaf/validation"
 )
 
 // A referee is a machine of a publisher's that has the last word where hosts return different results. It is enrolled
@@ -74,7 +73,7 @@ func (s *Trust) refereed(stage task.StageID, processor string) bool {
 	for _, id := range s.registry.projects.At(s.work.jobOf(stage).Project).Referees {
 		h := s.registry.hosts.At(id)
 		if s.cluster.Now-h.Seen < wait && (h.Facts.Memory == 0 || h.Facts.Memory >= s.work.limitsOf(stage).Memory) &&
-			(processor == "" || processor == h.Facts.Arch) {
+			(processor == "" || processor == h.Facts.Arch) && !s.stillErrs(stage, id) {
 			return true
 		}
 	}
@@ -162,12 +161,6 @@ func (s *Trust) Disputed(attempt task.AttemptID) (results []task.AttemptID) {
 	return results
 }
 
-// refuted reports whether an attempt at a released task was shown to be wrong by a referee that left no result, and is.
-func (s *ballots) refuted(slot uint32, a *Attempt) bool {
-	t := s.work.taskAt(a.task())
-	return a.State == AttemptVoid && s.votes.Of(slot).Refuted && t.State == TaskAccepted && !s.agree(slot, t.Accepted)
-}
-
 // refute takes a referee's ruling that results of others at the task are wrong. Their hosts are found out. What is right
 // it does not say: the others' votes go on.
 func (s *Trust) refute(slot uint32, wrong []task.AttemptID) protocol.Ack {
@@ -191,80 +184,11 @@ func (s *Trust) refute(slot uint32, wrong []task.AttemptID) protocol.Ack {
 	return protocol.AckAccepted
 }
 
-// refuteVotes is refute for an old job.
-func (s *Trust) refuteVotes(at *Attempt, slots []uint32) {
-	first := s.auditAt(at.task()).First
-	checked, agreed := s.checkedFirst(at.task())
-	for _, k := range slots {
-		if s.inForce(k, s.work.attempts.At(k)) {
-			v := s.votes.Edit(k)
-			v.Refuted, v.Differed = true, k == first && checked && !agreed
-			s.convict(s.votes.Of(k).Life, s.finding(k, &validation.Vote{}))
-		}
-	}
-}
-
 // Disputes is how many tasks of a stage wait for a referee.
 func (s *Trust) Disputes(stage task.StageID) uint64 { return s.work.index[stage].disputes }
 
-// A wrong result may be no fault of the host: what runs the programs may err on one kind of processor. That is known
-// where the project has a referee on such a one, and it finds the same as the host. Then nobody is struck (T5). The
-// program goes to no such processor any more, and what these returned is computed again elsewhere.
-
 // processor is what kind of it a host has, as it says.
 func (s *Registry) processor(host task.HostID) string { return s.hosts.At(host).Facts.Arch }
-
-// errsOn reports whether a program is known to go wrong on a host's processor.
-func (s *Registry) errsOn(version task.VersionID, host task.HostID) bool {
-	return slices.Contains(s.versions.At(version).Erring, s.processor(host))
-}
-
-// addErring records that a program gives wrong results on a kind of CPU, and reports whether that is new.
-func (s *Registry) addErring(version task.VersionID, processor string) bool {
-	v := s.versions.Edit(version)
-	if slices.Contains(v.Erring, processor) {
-		return false
-	}
-	v.Erring = append(slices.Clone(v.Erring), processor)
-	return true
-}
-
-// reproduced reports whether a referee with the same processor as a host found the same at a task.
-func (s *Trust) reproduced(slot uint32) bool {
-	a := s.work.attempts.At(slot)
-	for k, other := range s.work.attemptsAt(a.task()) {
-		if s.isReferees(other) && s.registry.processor(other.Host) == s.registry.processor(a.Host) && s.agree(k, slot) {
-			return true
-		}
-	}
-	return false
-}
-
-// excuse takes a wrong result out that is the engine's fault.
-func (s *Trust) excuse(slot uint32) {
-	s.work.void(slot)
-	a := s.work.attempts.At(slot)
-	s.distrust(s.work.versionOf(a.Stage), s.registry.processor(a.Host))
-	if life := s.votes.Of(slot).Life; life != 0 {
-		s.votes.Edit(slot).Resolved = true
-		if s.lives.At(life).State != LifeOver {
-			s.endLife(life)
-		}
-	}
-}
-
-// distrust takes a program from a kind of processor. The lives of all such hosts with it end, as if each had been found
-// out, but without a strike.
-func (s *reputation) distrust(version task.VersionID, processor string) {
-	if !s.registry.addErring(version, processor) {
-		return
-	}
-	for i, l := range s.lives.From(1) {
-		if l.Version == version && l.State != LifeOver && s.registry.processor(l.Host) == processor {
-			s.endLife(i)
-		}
-	}
-}
 
 // NextDisputed finds the first stage, from one on, with tasks that wait for a referee.
 func (s *Trust) NextDisputed(from task.StageID) (task.StageID, bool) {

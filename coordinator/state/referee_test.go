@@ -9,77 +9,63 @@ import (
 	"github.com/sheafgrid/sheaf/validation"
 )
 
-// disputed is a job of whose tasks two hosts returned different results for one.
-type disputed struct {
-	*world
-	stage   task.StageID
-	index   uint64
-	referee task.Key
-	first   task.Key // returned 1, as the truth is
-	second  task.Key // returned 2
-}
-
 // referee enrols a machine as the referee of a project.
 func (w *world) referee(n byte, account task.Key, project string, memory uint64) *protocol.Error {
 	return w.apply(&state.Enrol{Request: w.request(key(n)), Account: account, HostName: "referee", Referee: project, Facts: protocol.HostFacts{Memory: memory}})[0].Answer.Error
 }
 
-func newDisputed(t *testing.T, memory uint64) *disputed {
-	w := newWorld(t)
-	d := &disputed{world: w, referee: key(90), first: w.host(10), second: w.host(20)}
-	if err := w.referee(90, publisher, "science", memory); err != nil {
+// refereeHost is the number of a client that is the project's referee.
+const refereeHost = 90
+
+// newRefereedJob returns a job of two tasks, whose project has a referee that offers some memory.
+func newRefereedJob(t *testing.T, memory uint64) sampledJob {
+	j := newSampledJob(t, 2)
+	if err := j.referee(refereeHost, publisher, "science", memory); err != nil {
 		t.Fatal(err)
 	}
-	s := spec(40, 1)
-	s.Check.Bound = task.MaxBound
-	d.stage = w.s.CurrentStage(w.submit(s))
-	for i := range uint64(40) {
-		w.report(d.first, result(w.give(d.first, d.stage, i)[0], 1))
-	}
-	i, ok := w.s.Work.Waiting(d.stage, 0, validation.Checks)
-	if !ok {
-		t.Fatal("none of 40 results of a newcomer is checked")
-	}
-	d.index = i
-	d.give(d.second, d.stage, i)
-	return d
+	return j
 }
 
-// disagree has the second host return something else, and reports whether the referee
-// is asked.
-func (d *disputed) disagree() bool {
-	d.t.Helper()
-	id, _, _ := d.s.HostByKey(d.second)
-	d.s.OpenOf(id, func(a task.AttemptID, _ *state.Attempt) { d.report(d.second, result(a, 2)) })
-	t, _ := d.s.Task(d.stage, d.index)
-	if t.State != state.TaskLive || t.Want != 1 {
-		d.t.Fatalf("the task is %+v, want one that waits for a further result", t)
+// disagree has hosts 10 and 20 return different results for task 0, and reports whether the referee is asked.
+func (j sampledJob) disagree() bool {
+	j.t.Helper()
+	j.compute(0, right, 10)
+	j.compute(0, wrong, 20)
+	if t, _ := j.s.Task(j.stage, 0); t.State != state.TaskLive || t.Want != 1 {
+		j.t.Fatalf("the task is %+v, want one that waits for a further result", t)
 	}
-	return d.s.Trust.Disputes(d.stage) > 0
+	return j.s.Trust.Disputes(j.stage) > 0
 }
 
-func (d *disputed) struck(host task.Key) bool {
-	id, _, _ := d.s.HostByKey(host)
-	job, _ := d.s.Job(d.s.JobOf(d.stage))
-	l, _ := d.s.Trust.Life(id, job.Map)
-	return l.Strikes > 0
-}
-
-// The referee has the last word, and who differs from it is struck.
+// The referee has the last word, and convicts the host that differs from it.
 func TestRefereeSettles(t *testing.T) {
-	d := newDisputed(t, 0)
-	if !d.disagree() {
+	j := newRefereedJob(t, 0)
+	if !j.disagree() {
 		t.Fatal("the referee is not asked")
 	}
-	if third := d.host(30); len(d.give(third, d.stage, d.index)) > 0 {
+	if len(j.give(key(30), j.stage, 0)) > 0 {
 		t.Error("a volunteer got what waits for the referee")
 	}
-	if got := d.give(d.referee, d.stage, 39); len(got) > 0 {
+	if len(j.give(key(refereeHost), j.stage, 1)) > 0 {
 		t.Error("the referee got a task that nobody disagrees about")
 	}
-	d.report(d.referee, result(d.give(d.referee, d.stage, d.index)[0], 2))
-	if k, _ := d.s.Task(d.stage, d.index); k.State != state.TaskAccepted || !d.struck(d.first) || d.struck(d.second) {
-		t.Errorf("the task is %+v; struck are the first host: %v, the second: %v", k, d.struck(d.first), d.struck(d.second))
+	j.compute(0, wrong, refereeHost)
+	if j.value(0) != wrong || !j.convicted(10) || j.convicted(20) {
+		t.Errorf("the value is %d; convicted are the first host: %v, the second: %v", j.value(0), j.convicted(10), j.convicted(20))
+	}
+}
+
+// T5: a host with another architecture than the referee's is excluded without blame, since its engine may be at fault.
+func TestEnginesAreToldFromHosts(t *testing.T) {
+	for arch, want := range map[string]validation.Standing{"": validation.Barred, "arm64": validation.Unfit} {
+		j := newRefereedJob(t, 0)
+		j.must(&state.Exchange{Request: j.request(key(20)), Facts: &protocol.HostFacts{Arch: arch}})
+		j.disagree()
+		j.compute(0, right, refereeHost)
+		id, h, _ := j.s.HostByKey(key(20))
+		if got := j.s.Trust.StandingAt(j.stage, id); got != want || (h.Wrong > 0) != (want == validation.Barred) {
+			t.Errorf("%q: the host has standing %d and %d wrong results, want standing %d", arch, got, h.Wrong, want)
+		}
 	}
 }
 
@@ -88,50 +74,38 @@ func TestDisputesWithoutAReferee(t *testing.T) {
 	const hour = 60 * 60 * 1000
 	for name, c := range map[string]struct {
 		memory uint64
-		before func(d *disputed)
-		after  func(d *disputed)
+		before task.Millis
+		after  func(j sampledJob)
 	}{
-		"it was not seen for an hour": {before: func(d *disputed) { d.now += 2 * hour }},
-		"its memory is too small":     {memory: 1},
-		"it does not come back": {after: func(d *disputed) {
-			d.now += 2 * hour
-			d.apply(&state.Expire{})
+		"it was not seen for long": {before: 2 * hour},
+		"its memory is too small":  {memory: 1},
+		"it does not come back":    {after: func(j sampledJob) { j.pass(2 * hour) }},
+		"it does not bring back what it has": {after: func(j sampledJob) {
+			j.give(key(refereeHost), j.stage, 0)
+			j.now += 2 * hour
+			j.apply(&state.Expire{Attempts: j.s.Work.Expired(j.now, 99)})
 		}},
-		"it does not bring back what it has": {after: func(d *disputed) {
-			d.give(d.referee, d.stage, d.index)
-			d.now += 2 * hour
-			d.apply(&state.Expire{Attempts: d.s.Work.Expired(d.now, 99)})
-		}},
-		"it gives the task back each time": {after: func(d *disputed) {
+		"it gives the task back each time": {after: func(j sampledJob) {
 			for range task.MaxAttempts {
-				if ids := d.give(d.referee, d.stage, d.index); len(ids) > 0 {
-					d.report(d.referee, state.Report{Attempt: ids[0], Failure: protocol.FailureEngine})
+				for _, id := range j.give(key(refereeHost), j.stage, 0) {
+					j.report(key(refereeHost), state.Report{Attempt: id, Failure: protocol.FailureEngine})
 				}
 			}
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := newDisputed(t, c.memory)
-			if c.before != nil {
-				c.before(d)
-			}
-			if asked := d.disagree(); asked != (c.after != nil) {
+			j := newRefereedJob(t, c.memory)
+			j.pass(c.before)
+			if asked := j.disagree(); asked != (c.after != nil) {
 				t.Fatalf("the referee is asked: %v", asked)
 			}
 			if c.after != nil {
-				c.after(d)
-				if stage, ok := d.s.Trust.Stuck(); ok {
-					d.apply(&state.StopWaiting{Stage: stage, Most: 9})
-				}
+				c.after(j)
+				j.review(state.Review{})
 			}
-			for _, n := range []byte{30, 40} { // until one result leads by two, or nobody is left to ask
-				host := d.host(n)
-				for _, id := range d.give(host, d.stage, d.index) {
-					d.report(host, result(id, 1))
-				}
-			}
-			if k, _ := d.s.Task(d.stage, d.index); k.State != state.TaskAccepted || !d.struck(d.second) || d.struck(d.first) {
-				t.Errorf("the task is %+v; struck are the first host: %v, the second: %v", k, d.struck(d.first), d.struck(d.second))
+			j.compute(0, right, 30)
+			if j.value(0) != right || j.convicted(20) {
+				t.Errorf("the value is %d; the outvoted host is convicted: %v", j.value(0), j.convicted(20))
 			}
 		})
 	}
@@ -166,8 +140,8 @@ func TestWhoCanBeAReferee(t *testing.T) {
 	}
 }
 
-// I14: a report is binding. Another one for the same attempt changes nothing.
-func TestI14AReportIsNeverReplaced(t *testing.T) {
+// A report is binding. Another one for the same attempt changes nothing.
+func TestAReportIsNeverReplaced(t *testing.T) {
 	w := newWorld(t)
 	host := w.host(10)
 	s := spec(5, 1)
@@ -175,12 +149,13 @@ func TestI14AReportIsNeverReplaced(t *testing.T) {
 	stage := w.s.CurrentStage(w.submit(s))
 	id := w.give(host, stage, 3)[0]
 	w.report(host, result(id, 1))
-	lot, _ := w.s.Trust.Audit(stage, 3)
+	before, _ := w.s.Task(stage, 3)
+	judged := *before
 	if acks := w.report(host, result(id, 2), state.Report{Attempt: id, Failure: protocol.FailureWall}); acks[0] != protocol.AckDuplicate || acks[1] != protocol.AckDuplicate {
 		t.Errorf("acknowledged as %v", acks)
 	}
 	a, _ := w.s.Attempt(id)
-	if again, _ := w.s.Trust.Audit(stage, 3); a.Output != result(id, 1).Output || again != lot {
-		t.Errorf("the result is %s now, and checked as %+v, before %+v", a.Output.Short(), again, lot)
+	if again, _ := w.s.Task(stage, 3); a.Output != result(id, 1).Output || *again != judged {
+		t.Errorf("the result is %s now, and the task %+v, before %+v", a.Output.Short(), again, judged)
 	}
 }

@@ -67,7 +67,7 @@ func (s *State) NeedsInputs(n task.JobNumber, since task.Millis) bool {
 // none of its own. Other jobs keep theirs as long as their results, but earlier releases deleted them after a day: all
 // of them before cluster version 4, and then those of more than 64 MiB.
 func MayLackInputs(j *Job, spec *task.JobSpec) bool {
-	return j.Of != 0 || !j.Sampled() || j.Rules == sampledSince && protocol.Counted(spec).Inputs > 64<<20
+	return j.Of != 0 || !j.Sampled() || j.Converted || j.Rules == sampledSince && protocol.Counted(spec).Inputs > 64<<20
 }
 
 // KeepsIndex reports whether the index of a job's split is there even if the job MayLackInputs. Results mean nothing

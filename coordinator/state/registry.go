@@ -88,7 +88,7 @@ type Enrol struct {
 	Facts       protocol.HostFacts `msgpack:"f"`
 	Referee     string             `msgpack:"r,omitempty"` // the project of the account's whose disputes the host settles
 
-	Lender *Referral `msgpack:"l,omitempty" since:"3,omit"` // nil: its owner joined directly
+	Lender *Referral `msgpack:"l,omitempty"` // nil: its owner joined directly
 }
 
 // apply makes a host known. Enrolling again under the same account renews its name and facts; a key that belongs to one
@@ -207,7 +207,7 @@ type Appear struct {
 	Name    string `msgpack:"n,omitempty"` // "": it is not listed any more
 	Team    string `msgpack:"t,omitempty"` // its key; that of a new team must be a handle, unless TeamName is set
 
-	TeamName string `msgpack:"T,omitempty" since:"3,omit"`
+	TeamName string `msgpack:"T,omitempty"`
 }
 
 func (c *Appear) apply(s *State) Answer { return s.Registry.appear(c) }
@@ -296,7 +296,7 @@ type Publish struct {
 	Size      uint64      `msgpack:"z"` // of the program, in bytes
 	Signature []byte      `msgpack:"g,omitempty"`
 	// Image marks a meter that older programs would announce as WebAssembly's.
-	Image   bool `msgpack:"i,omitempty" since:"2"`
+	Image   bool `msgpack:"i,omitempty"`
 	Private bool `msgpack:"P,omitempty" since:"4"`
 }
 

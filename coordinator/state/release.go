@@ -5,12 +5,11 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Release makes the results of one chunk final. With a bound on wrong results, which holds for all that is released,
-// several chunks are released together.
+// Release makes the results of one chunk final.
 type Release struct {
 	Stage task.StageID `msgpack:"s"`
 	Chunk uint64       `msgpack:"c"`
-	More  []uint64     `msgpack:"m,omitempty"` // further chunks, in ascending order
+	More  []uint64     `msgpack:"m,omitempty"` // in old logs: further chunks, in ascending order
 }
 
 // apply makes the results of chunks final, once every task of them has its verdict and no referee is going to sample

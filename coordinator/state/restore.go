@@ -333,7 +333,7 @@ const serialLeap = 1 << 31
 // Renew turns a state read from a backup into the first one of the cluster that goes on from it. It is the one change
 // that no entry of the log makes: a log begins behind it.
 //
-// The members are all gone; whoever joins is a new one. Accounts, hosts, jobs, attempts and sessions stay: hosts go on
+// The members are all gone, so the cluster moves to the newest version. Accounts, hosts, jobs, attempts and sessions stay: hosts go on
 // with the attempts that the backup knows, under their numbers, and are told that the others are gone.
 func (s *State) Renew(r Renewal) error {
 	if len(r.Secret) != 32 {
@@ -346,10 +346,6 @@ func (s *State) Renew(r Renewal) error {
 	if !r.Cluster.IsZero() {
 		s.cluster.ID = r.Cluster
 	}
-	if Fit(&Leap{}, s.Version()) != nil { // older programs may yet join, and know no leaps
-		s.cluster.Now = max(s.cluster.Now, r.Now)
-		s.Registry.age()
-	}
 	s.cluster.Serials += serialLeap
 	s.Members.removeAll()
 	s.leap(r.Now, func() {
@@ -359,5 +355,6 @@ func (s *State) Renew(r Renewal) error {
 	})
 	s.renewPartners(formerID)
 	s.awaitConfirmation()
+	s.raiseTo(Newest)
 	return nil
 }

@@ -32,7 +32,6 @@ func TestWhichResultsAreReused(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t)
-			w.raise()
 			w.reuse = true
 			w.submit(spec(2, 2))
 			w.apply(&state.Reuse{Stage: 1, Next: 2})
@@ -106,24 +105,18 @@ func (w *world) finishSource() {
 		for _, id := range w.give(hosts[round%2], stage, 0, 1) {
 			w.report(hosts[round%2], result(id, 1))
 		}
-		w.apply(&state.Raise{Stage: stage, Chunks: []uint64{0}}, &state.Redraw{Stage: stage}, &state.Release{Stage: stage})
+		w.apply(&state.Release{Stage: stage})
 	}
 }
 
 // The random worlds once more, where all jobs reuse results, and the publisher reads all it can and volunteers.
 func TestReuseAndProvisionalResultsUnderChaos(t *testing.T) {
 	slow.Test(t)
-	reuseUnderChaos(t, 3)
-	reuseUnderChaos(t, state.Newest)
-}
-
-func reuseUnderChaos(t *testing.T, version uint16) {
 	plain, bound := newChaos(t, 7), newCrew(t, 1)
 	own := &member{key: task.Key{251}}
 	bound.enrol(own, publisher, "")
 	bound.hosts = append(bound.hosts, own)
 	for w, step := range map[*world]func(){plain.world: plain.step, bound.world: bound.step} {
-		w.raiseTo(version)
 		w.reuse = true
 		w.finishSource()
 		rnd, reused, read := rand.New(rand.NewPCG(1, 1)), uint64(0), map[place]int{}

@@ -29,7 +29,6 @@ func (w *world) retired(host task.Key) bool {
 
 func TestRetiredHostKeepsItsCreditAndComesBack(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	gone, stays := w.machine(10, "amd64", "x"), w.machine(20, "amd64", "x")
 	w.submit(spec(1, 1))
 	w.report(gone, result(w.give(gone, 1, 0)[0], 1))
@@ -70,7 +69,6 @@ func TestRetiredHostKeepsItsCreditAndComesBack(t *testing.T) {
 
 func TestLateResultOfARetiredHostCounts(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	host := w.host(10)
 	w.submit(spec(1, 1))
 	inHand := w.give(host, 1, 0)[0]
@@ -86,7 +84,6 @@ func TestLateResultOfARetiredHostCounts(t *testing.T) {
 
 func TestRetirementDoesNotLiftABan(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	w.must(w.setRole(operator, moderator, protocol.RoleModerator))
 	host := w.host(10)
 	w.must(w.ban(host, 100*charter.Day))
@@ -109,7 +106,6 @@ func TestR5OutageRetiresNobody(t *testing.T) {
 		},
 	} {
 		w := newWorld(t)
-		w.raise()
 		before := w.host(10)
 		w.pass(20 * charter.Day)
 		outage(w)
@@ -130,7 +126,6 @@ func TestR5OutageRetiresNobody(t *testing.T) {
 // deserted, and hosts would be allowed to check their own proofs.
 func TestDeadNewcomersDoNotHideVolunteers(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	live := []task.Key{w.host(10), w.host(20), w.host(30), w.host(40)}
 	var dead []state.Command
 	for i := range 4096 {
@@ -162,9 +157,6 @@ func TestRosterUnderChaos(t *testing.T) {
 	for seed := range uint64(2) {
 		c, rnd, retired := newChaos(t, seed), rand.New(rand.NewPCG(seed, 3)), 0
 		for n := range 240 {
-			if n%80 == 79 && c.s.Version() < state.Newest {
-				c.must(&state.RaiseVersion{Version: c.s.Version() + 1})
-			}
 			switch host := c.pickHost(); rnd.IntN(12) {
 			case 0:
 				c.pass(task.Millis(rnd.Int64N(int64(2 * state.RetiredAfter))))
@@ -188,12 +180,12 @@ func TestRosterUnderChaos(t *testing.T) {
 				c.must(&state.SetProjectProfile{Request: c.request(publisher), Change: protocol.SetProjectProfile{Project: "science", Title: text}})
 			case 3:
 				facts := protocol.HostFacts{OS: []string{"", "linux", "js"}[rnd.IntN(3)], Cores: uint16(rnd.IntN(4)), Memory: rnd.Uint64N(3)}
-				facts.Batch = c.s.Version() >= 3 && n%4 != 0
+				facts.Batch = n%4 != 0
 				c.must(&state.Enrol{Request: c.request(host), Account: key(100 + host[0]/10), Facts: facts})
 			default:
 				c.exchange()
 			}
-			if rnd.IntN(20) == 0 && c.s.Version() > 1 {
+			if rnd.IntN(20) == 0 {
 				c.leap(task.Millis(rnd.Int64N(int64(charter.Day))) << rnd.IntN(7))
 			}
 			counts := c.s.Registry.HostCounts()

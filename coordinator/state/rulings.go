@@ -24,6 +24,12 @@ func (r *Ruling) vote() validation.Vote {
 	return validation.Vote{Exit: r.Outcome.Exit, Output: r.Outcome.Output, Work: r.Work}
 }
 
+// rulingOf returns the result of a referee's client as a ruling.
+func (s *Trust) rulingOf(a *Attempt) Ruling {
+	own := protocol.Ruling{Index: uint64(a.Index), Outcome: a.outcome(), Work: a.Work}
+	return Ruling{Ruling: own, Arch: s.registry.processor(a.Host)}
+}
+
 // isResult reports whether a ruling holds the referee's own result.
 func (r *Ruling) isResult() bool { return r != nil && !r.Rejects && !r.Outcome.Output.IsZero() }
 

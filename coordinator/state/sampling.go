@@ -41,7 +41,7 @@ type Sampling struct {
 	Rechecks int `msgpack:"r,omitempty" since:"5"`
 }
 
-// Sampled reports whether a job is certified by samples. Older jobs keep the rules in the files named legacy.
+// Sampled reports whether a job is certified by samples. Only old jobs are not (legacy_convert.go).
 func (j *Job) Sampled() bool { return j.Rules >= sampledSince }
 
 func (s *jobTable) sampled(stage task.StageID) bool { return s.jobOf(stage).Sampled() }
@@ -89,8 +89,13 @@ func (c *Cluster) newRefereeing(salt task.JobID, wish protocol.Refereeing) Refer
 
 // MayReferee reports whether a key may be the referee of an account's jobs. Account 0 stands for all accounts.
 func (s *Registry) MayReferee(key task.Key, publisher task.AccountID) bool {
-	i := placeOf(s.cluster.Operators, key)
-	return i >= 0 && s.cluster.Operators[i].Referee || publisher != 0 && s.accounts.At(publisher).Key == key
+	return s.cluster.IsReferee(key) && !s.cluster.Restricts(key) || publisher != 0 && s.accounts.At(publisher).Key == key
+}
+
+// IsReferee reports whether an admin has named a key as a referee of all jobs.
+func (c *Cluster) IsReferee(key task.Key) bool {
+	i := placeOf(c.Operators, key)
+	return i >= 0 && c.Operators[i].Referee
 }
 
 // RefuseScope returns why a key may not be the referee of a scope, or nil.

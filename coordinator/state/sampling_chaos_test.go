@@ -78,9 +78,7 @@ func TestSamplingHoldsUnderChaos(t *testing.T) {
 				}
 			}
 		}
-		run(100) // these jobs keep the old rules
-		w.raise()
-		run(500)
+		run(600)
 		restored, from := w.copied(), len(w.log)
 		run(200)
 		applyAll(t, restored, w.log[from:])

@@ -19,7 +19,6 @@ type sampledJob struct {
 
 func newSampledJob(t *testing.T, tasks int64) sampledJob {
 	w := newWorld(t)
-	w.raise()
 	for n := byte(10); n <= 60; n += 10 {
 		w.host(n)
 	}

@@ -16,9 +16,9 @@ type Seal struct {
 	Stage task.StageID `msgpack:"s"`
 	Chunk uint64       `msgpack:"c"`
 	Sheaf task.Digest  `msgpack:"h"`
-	Pack  task.Digest  `msgpack:"p"`                          // holds the lists of outputs of accepted results, what is small of the outputs, and all trails; none where there is nothing of it
-	Late  bool         `msgpack:"l,omitempty"`                // it is about the late tasks of the chunk; the records of the others have gone before
-	Bytes uint64       `msgpack:"b,omitempty" since:"2,omit"` // of the sheaf, the pack, and the outputs that are too large for it
+	Pack  task.Digest  `msgpack:"p"`           // holds the lists of outputs of accepted results, what is small of the outputs, and all trails; none where there is nothing of it
+	Late  bool         `msgpack:"l,omitempty"` // it is about the late tasks of the chunk; the records of the others have gone before
+	Bytes uint64       `msgpack:"b,omitempty"` // of the sheaf, the pack, and the outputs that are too large for it
 }
 
 func (c *Seal) apply(s *State) (_ Answer) {

@@ -14,7 +14,6 @@ var siteKey = key(101) // the account of hosts 10 to 19
 
 func newSiteWorld(t *testing.T) *world {
 	w := newWorld(t)
-	w.raise()
 	w.setSite(siteKey, "Campus")
 	return w
 }
@@ -104,7 +103,6 @@ func TestResultOfAHostThatMovedIsDiscarded(t *testing.T) {
 
 func TestTrustChangesDuringAJob(t *testing.T) {
 	w := newWorld(t)
-	w.raise()
 	n, a, b := w.submit(siteSpec(2, 2)), w.onNode(10, 1), w.onNode(11, 2)
 	w.agreeOn(0, a)
 	w.agreeOn(1, a)
@@ -167,9 +165,6 @@ func TestSetSiteRefusals(t *testing.T) {
 	}
 	refused(operator, publisher, "One too many", protocol.CodeConflict)
 	w.setSite(siteKey, "Renamed")
-	if state.Fit(&state.SubmitJob{Spec: protocol.EncodeSpec(siteSpec(1, 2))}, 2) == nil {
-		t.Error("a cluster of version 2 accepts a job with trusted sites")
-	}
 }
 
 // A leader with newer Unicode tables may accept a character that this replica does not know (R3).
@@ -215,7 +210,6 @@ func TestSitesHoldUnderChaos(t *testing.T) {
 	}
 	for seed := range seeds {
 		c := newChaos(t, seed)
-		c.raise()
 		for i := range byte(6) {
 			c.onNode(10+5*i, uint64(1+i%2))
 		}

@@ -6,9 +6,8 @@
 //
 // Apply holds facts, preconditions and transitions: "task 7 waits, so host 3 may have it until T". What the leader chose
 // (which task) or read from blobs arrives as a command; Apply checks that it still holds, and otherwise rejects it with
-// a Refusal or skips that part. Apply itself judges results as they arrive: only jobs from before version 2 of
-// the cluster get their verdicts by a command (Judge). A command that cannot be decoded must stop the node (R4), so the
-// caller must not continue after an error from DecodeEntry.
+// a Refusal or skips that part. Apply itself judges results as they arrive. A command that cannot be decoded must stop
+// the node (R4), so the caller must not continue after an error from DecodeEntry.
 //
 // Every kind of entity lives in a Table: pages of records, copied when they change after a Freeze, so that a snapshot
 // is taken in microseconds and written by another goroutine while Apply goes on. Records hold no pointers into other

@@ -25,7 +25,7 @@ func (w *world) wantHost(k task.Key, valid, wrong uint64, pending, earned int64)
 	}
 }
 
-func TestTwoAgreeAndALiarIsFoundOut(t *testing.T) {
+func TestTwoAgreeAndALiarIsOutvoted(t *testing.T) {
 	w := newWorld(t)
 	a, b, c := w.host(10), w.host(20), w.host(30)
 	n := w.submit(spec(1, 2))
@@ -49,7 +49,7 @@ func TestTwoAgreeAndALiarIsFoundOut(t *testing.T) {
 	w.lead()
 
 	w.wantHost(a, 1, 0, 0, 5)
-	w.wantHost(b, 0, 1, 0, 0)
+	w.wantHost(b, 0, 0, 0, 0) // T5: losing a vote is no offence
 	w.wantHost(c, 1, 0, 0, 5)
 	j, _ := w.s.Job(n)
 	if j.State != state.JobDone || j.Attempts != 3 || j.Returned != 3 || j.Wrong != 1 || j.Credit != 10 {
@@ -327,7 +327,7 @@ func TestThirdReplicaIsPaidAfterTheVerdict(t *testing.T) {
 	w.lead() // releases: c's second attempt is not needed any more
 	wantAcks(t, w.report(c, result(z[1], 1)), protocol.AckUnneeded)
 	w.wantHost(a, 2, 0, 0, 10)
-	w.wantHost(c, 0, 1, 0, 0)
+	w.wantHost(c, 0, 0, 0, 0)
 }
 
 func TestCancelledJob(t *testing.T) {
@@ -338,9 +338,6 @@ func TestCancelledJob(t *testing.T) {
 	x := w.give(a, stage, 0, 1)
 	y := w.give(b, stage, 2)
 	w.report(b, result(y[0], 1))
-	for i, ok := w.s.Ripe(stage, 0); ok; i, ok = w.s.Ripe(stage, i+1) {
-		w.apply(&state.Judge{Verdicts: []state.Verdict{w.verdict(n, stage, i)}})
-	}
 	w.wantHost(b, 0, 0, 5, 0)
 	j, _ := w.s.Job(n)
 	if r := w.apply(&state.CancelJob{Request: w.request(operator), Job: j.ID})[0]; !protocol.HasCode(r.Answer.Error, protocol.CodeNotAllowed) {
@@ -355,10 +352,9 @@ func TestCancelledJob(t *testing.T) {
 		t.Error("a task of a cancelled job was handed out")
 	}
 	wantAcks(t, w.report(a, result(x[0], 1)), protocol.AckCancelled)
-	w.apply(&state.Seal{Stage: stage, Sheaf: task.Digest{1}}) // it was not released
 	w.wantHost(b, 0, 0, 5, 0)
 	w.apply(&state.Seal{Stage: stage})
-	w.wantHost(b, 0, 0, 0, 5) // work whose verdict is in is paid
+	w.wantHost(b, 1, 0, 0, 5) // work whose verdict is in is paid
 	wantAcks(t, w.report(a, result(x[1], 1)), protocol.AckGone)
 	w.now += 10_000
 	w.apply(&state.Expire{Attempts: x})

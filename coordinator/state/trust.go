@@ -45,8 +45,7 @@ type ballots struct {
 type auditor struct {
 	neighbours
 	bounds pages.Table[uint32, Bound]
-	caseAt map[caseKey]uint32      // indexes in stageTables.cases
-	redraw pages.Set[task.StageID] // with lots to be held against a raised rate
+	caseAt map[caseKey]uint32 // indexes in stageTables.cases
 }
 
 type caseKey struct {
@@ -78,9 +77,6 @@ func (s *Trust) rebuild() {
 	for i, l := range s.lives.From(1) {
 		s.present[lifeKey{l.Host, l.Version}] = i // the latest one stays
 		s.over.Put(i, s.voidable(i))
-	}
-	for _, b := range s.bounds.From(1) {
-		s.redraw.Put(b.Stage, b.Redraw != 0)
 	}
 	for stage := range s.work.stages.From(1) {
 		for i, c := range s.work.tasks[stage].cases.From(0) {

@@ -6,16 +6,18 @@ import (
 	"github.com/sheafgrid/sheaf/validation"
 )
 
-// A task of a job without a bound on wrong results has its result when enough accounts returned the same
-// (validation.Decide). That follows from what was reported, so it is decided here, when the last of these results is
-// recorded. Where a program compares results, or checks their proofs, the task waits until that has said what it can
-// (exams.go).
-//
-// Jobs submitted before version 2 of the cluster go by an older rule: the leader decides, and sends verdicts through
-// the log (Judge). It stays as long as logs may have such jobs.
+// A task has its result when enough accounts have returned the same (validation.Decide). That is decided here, when the
+// last of these results is recorded. Where a program compares results, or checks their proofs, the task waits until that
+// has said what it can (exams.go).
 
-// judgedAtOnce is the version since which no verdict goes through the log.
-const judgedAtOnce = 2
+// Verdict is what validation decided of one task. Exactly one of Winner, More and Fail is set.
+type Verdict struct {
+	Stage  task.StageID   `msgpack:"s"`
+	Index  uint64         `msgpack:"i"`
+	Winner task.AttemptID `msgpack:"w,omitempty"` // a result that is right
+	More   uint8          `msgpack:"m,omitempty"` // further attempts are needed
+	Fail   FailReason     `msgpack:"f,omitempty"` // the attempts have run out
+}
 
 // judgeResult does what follows from a result that was just recorded at a task.
 func (s *Trust) judgeResult(slot uint32, t *Task, nonce uint64) {
@@ -65,21 +67,6 @@ func (s *Trust) countVotes(stage task.StageID, i uint64) {
 	s.work.setRipe(stage, i, true)
 }
 
-// Verdicts are those that the leader sends through the log: on tasks of old jobs, so many at most.
-func (s *Trust) Verdicts(most int) (all []Verdict) {
-	for stage := range s.work.ripe.From(0) {
-		if s.work.jobOf(stage).Rules >= judgedAtOnce {
-			continue
-		}
-		for i, ok := s.work.index[stage].nextRipe(0); ok && len(all) < most; i, ok = s.work.index[stage].nextRipe(i + 1) {
-			if v, ok := s.verdict(stage, i); ok {
-				all = append(all, v)
-			}
-		}
-	}
-	return all
-}
-
 // verdict is what the results at a task come to. There is none as long as a program has to say more of them.
 func (s *Trust) verdict(stage task.StageID, i uint64) (v Verdict, ok bool) {
 	t, proved := s.work.taskAt(stage, i), s.work.proved(stage)
@@ -121,25 +108,6 @@ func (s *Trust) verdict(stage task.StageID, i uint64) (v Verdict, ok bool) {
 	case validation.Wait:
 	}
 	return v, true
-}
-
-// judge records a verdict that came through the log, if what it rests on still holds. One that does not changes
-// nothing; the task is judged again.
-func (s *Trust) judge(v Verdict) {
-	if !s.work.stages.Names(v.Stage) || !s.work.hasRecord(v.Stage, v.Index) {
-		return
-	}
-	t := s.work.taskAt(v.Stage, v.Index)
-	if s.work.Pinned(v.Stage) {
-		return // such a job is always judged at once
-	}
-	if t.State != TaskLive || !s.work.running(v.Stage) ||
-		v.Winner != 0 && (s.work.proved(v.Stage) && s.provable(t) || s.unsorted(v.Stage, v.Index)) {
-		return // an examination has to say so
-	}
-	if s.holds(v, t) {
-		s.settleBy(v)
-	}
 }
 
 // holds reports whether a verdict may be recorded: a winner needs its quorum, anything else that nothing is out.

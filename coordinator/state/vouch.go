@@ -81,5 +81,5 @@ func (s *Registry) Guest(key task.Key) bool {
 }
 
 func (s *Registry) admitted(key task.Key) bool {
-	return s.cluster.Role(key) == protocol.RoleAdmin || slices.Contains(s.cluster.Publishers, key)
+	return s.cluster.listedRole(key) == protocol.RoleAdmin || slices.Contains(s.cluster.Publishers, key)
 }

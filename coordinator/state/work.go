@@ -153,7 +153,7 @@ type SubmitJob struct {
 	Within  task.Millis `msgpack:"w,omitempty"` // in which it is to be done; 0: no time was agreed on
 	Half    uint64      `msgpack:"h,omitempty"` // the leader's forecast of the wait for its first result
 	Most    uint64      `msgpack:"m,omitempty"`
-	Keep    task.Millis `msgpack:"k,omitempty" since:"2"` // Retention.Keep
+	Keep    task.Millis `msgpack:"k,omitempty"` // Retention.Keep
 
 	Refereeing protocol.Refereeing `msgpack:"r,omitempty" since:"4,omit"`
 }
@@ -267,7 +267,7 @@ func (c *OpenStage) apply(s *State) (_ Answer) {
 type CancelJob struct {
 	Request `msgpack:"q"`
 	Job     task.JobID `msgpack:"j"`
-	Reason  string     `msgpack:"r,omitempty" since:"2"` // with one, the sender acts as an operator, and the job may be anybody's
+	Reason  string     `msgpack:"r,omitempty"` // with one, the sender acts as an operator, and the job may be anybody's
 }
 
 // apply ends a job of the sender's. Attempts that are out are told so at their hosts' next contact. Work whose verdict

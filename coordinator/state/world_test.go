@@ -8,7 +8,6 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
-	"github.com/sheafgrid/sheaf/validation"
 )
 
 // world drives a State as a coordinator would, through encoded entries, and
@@ -35,13 +34,29 @@ var (
 
 func key(n byte) task.Key { return task.Key{n, 'k'} }
 
-func newWorld(t testing.TB) *world {
+// newWorld returns a new cluster with a project and a program.
+func newWorld(t testing.TB) *world { return newWorldAt(t, state.Newest) }
+
+// newWorldAt is newWorld for a cluster that has yet to be upgraded.
+func newWorldAt(t testing.TB, version uint16) *world {
 	w := &world{t: t, s: state.New(), version: state.Newest, now: 1_000_000, numbers: map[task.Key]uint64{}}
 	t.Cleanup(w.audited)
-	w.apply(&state.InitCluster{ID: task.ClusterID{1}, Secret: []byte("secret"), Operator: operator, Anyone: true})
+	first := &state.InitCluster{ID: task.ClusterID{1}, Secret: []byte("secret"), Operator: operator, Anyone: true}
+	if version > 4 {
+		first.Version = version
+	}
+	w.apply(first)
 	w.must(&state.CreateProject{Request: w.request(publisher), Name: "science"})
 	w.must(&state.Publish{Request: w.request(publisher), Project: "science", App: "app", Program: program, Meter: 1, Size: 1000})
+	w.raiseTo(version)
 	return w
+}
+
+// raiseTo goes through the versions one by one, as released programs did.
+func (w *world) raiseTo(version uint16) {
+	for v := w.s.Version() + 1; v <= version; v++ {
+		w.must(&state.RaiseVersion{Version: v})
+	}
 }
 
 // apply sends commands through the codec and the state machine as one entry.
@@ -151,18 +166,13 @@ func (w *world) report(host task.Key, r ...state.Report) []protocol.Ack {
 	return acks
 }
 
-// lead does what the leader's loops do until there is nothing to do: judges
-// ripe tasks and releases whole chunks.
+// lead releases whole chunks, as the leader does.
 func (w *world) lead() {
 	w.t.Helper()
 	for progress := true; progress; {
 		progress = false
 		for _, n := range append([]task.JobNumber(nil), w.s.ActiveJobs()...) {
 			stage := w.s.CurrentStage(n)
-			for i, ok := w.s.Ripe(stage, 0); ok; i, ok = w.s.Ripe(stage, i+1) {
-				w.apply(&state.Judge{Verdicts: []state.Verdict{w.verdict(n, stage, i)}})
-				progress = true
-			}
 			if c, ok := w.s.NextReleasable(stage, 0); ok {
 				w.apply(&state.Release{Stage: stage, Chunk: c})
 				progress = true
@@ -180,32 +190,6 @@ func (w *world) sealing(stage task.StageID, chunk uint64) *state.Seal {
 		c.Sheaf, c.Pack = kept.Digest(), task.Sum([]byte("pack"))
 	}
 	return c
-}
-
-func (w *world) verdict(n task.JobNumber, stage task.StageID, i uint64) state.Verdict {
-	_, spec := w.s.Job(n)
-	var votes []validation.Vote
-	var ids []task.AttemptID
-	w.s.Attempts(stage, i, func(id task.AttemptID, a *state.Attempt) {
-		if a.State == state.AttemptReported {
-			votes = append(votes, w.s.Trust.VoteOf(id))
-			ids = append(ids, id)
-		}
-	})
-	t, _ := w.s.Task(stage, i)
-	v := state.Verdict{Stage: stage, Index: i}
-	switch d := validation.Decide(spec.Check, w.s.Work.SpreadOf(stage), votes, int(t.Open)+int(t.Want), int(t.Tries)); d.Kind {
-	case validation.Accept:
-		v.Winner = ids[d.Winner]
-	case validation.More:
-		v.More = uint8(d.More)
-	case validation.Fail:
-		v.Fail = state.FailDisagree
-		if len(votes) == 0 {
-			v.Fail = state.FailNoResult
-		}
-	}
-	return v
 }
 
 // copied is the state as a snapshot and a restore give it back.

@@ -11,7 +11,7 @@ import (
 func (s *Sweeper) closeSilent(ctx context.Context) (bool, error) {
 	var hosts []state.SilentHost
 	s.node.View(func(st *state.State) {
-		if s.callers == nil || s.lenient || state.Fit(&state.CloseHosts{}, st.Version()) != nil {
+		if s.callers == nil || s.lenient {
 			return
 		}
 		for id, h := range st.Registry.TransientHosts() {

@@ -38,7 +38,7 @@ func (s *Sweeper) Examine(ctx context.Context) (bool, error) {
 	var due []examination
 	s.node.View(func(st *state.State) {
 		for stage, ok := st.NextRipe(0); ok; stage, ok = st.NextRipe(stage + 1) {
-			if j, _ := st.Job(st.Stage(stage).Job); j.Examiner != 0 && j.Exam == 0 {
+			if j, _ := st.Job(st.Stage(stage).Job); j.Examiner != 0 && j.Exam == 0 && j.Sampled() {
 				if x := gather(st, stage); len(x.exams) > 0 {
 					due = append(due, x)
 				}
@@ -271,34 +271,24 @@ func (s *Sweeper) futile(stage task.StageID, err error) (futile bool) {
 func (s *Sweeper) nextRevision(from task.StageID) (r *revision, found bool) {
 	r = new(revision)
 	s.node.View(func(st *state.State) {
-		if r.stage, found = st.Trust.NextUnrevised(from); !found {
+		r.stage, found = st.Trust.NextUnrevised(from)
+		if !found {
 			return
 		}
 		n := st.JobOf(r.stage)
 		j, spec := st.Job(n)
 		r.job, r.spec, r.index, r.level = j.ID, spec, st.Stage(r.stage).Index, st.Stage(r.stage).Level
 		r.from, r.next = st.Stage(r.stage).Revised, st.Stage(r.stage).Count
-		r.sampled = j.Sampled()
-		if r.level == 0 {
-			r.needed = st.Trust.AnyOver(j.Map)
-			return
+		if r.level > 0 {
+			r.below = nextLevel{job: n, id: j.ID, spec: spec, level: r.level, released: withCorrections(st, j.Stages[r.level-1])}
 		}
-		r.below = nextLevel{job: n, id: j.ID, spec: spec, level: r.level, released: withCorrections(st, j.Stages[r.level-1])}
 	})
 	return r, found
 }
 
 // revise searches the released results of a job that has ended, and has those recomputed that may be wrong.
 func (s *Sweeper) revise(ctx context.Context, r *revision) (err error) {
-	switch {
-	case r.sampled:
-		err = s.suspects(ctx, r)
-	case r.level > 0:
-		r.reduced()
-	default:
-		err = s.unconfirmed(ctx, r)
-	}
-	if err != nil {
+	if err := s.suspects(ctx, r); err != nil {
 		return err
 	}
 	c := &state.Revise{Stage: r.stage, Next: r.next, Exams: r.exams}
@@ -315,52 +305,11 @@ func (s *Sweeper) revise(ctx context.Context, r *revision) (err error) {
 type revision struct {
 	examination
 	from, next uint64 // tasks
-	needed     bool   // hosts were found out with the program
-	sampled    bool   // see state.Job.Sampled
-}
-
-// unconfirmed finds the results that nobody confirmed, and whose hosts were found out since.
-func (s *Sweeper) unconfirmed(ctx context.Context, r *revision) error {
-	for c := r.from / state.ChunkTasks; r.needed && c*state.ChunkTasks < r.next; c++ {
-		sheaf, err := s.archive.Chunk(ctx, r.stage, c)
-		if err != nil {
-			return err
-		}
-		s.node.View(func(st *state.State) {
-			for k := range sheaf.Tasks {
-				i := sheaf.First + uint64(k)
-				host, doubtful := doubtful(st, r.stage, &sheaf.Tasks[k])
-				switch {
-				case !doubtful || i < r.from:
-				case len(r.exams) == task.MaxExams:
-					r.next = i // the others are for the next examination
-					return
-				default:
-					r.exams = append(r.exams, state.Exam{Index: i, Host: host})
-				}
-			}
-		})
-	}
-	return nil
 }
 
 // reducedTogether is how many tasks of a reduction one examination computes: each may read many files, which are all
 // described on one page.
 const reducedTogether = 16
-
-// reduced finds the tasks of a reduction that read a result which was wrong.
-func (r *revision) reduced() {
-	for i := r.from; i < r.next; i++ {
-		switch {
-		case !r.readsCorrection(i):
-		case len(r.exams) == reducedTogether:
-			r.next = i
-			return
-		default:
-			r.exams = append(r.exams, state.Exam{Index: i})
-		}
-	}
-}
 
 // readsCorrection reports whether a task of a reduction read a result that has since been corrected.
 func (r *revision) readsCorrection(i uint64) bool {
@@ -373,22 +322,4 @@ func (r *revision) readsCorrection(i uint64) bool {
 		}
 	}
 	return false
-}
-
-// doubtful reports whether nobody confirmed a released result, and its host was found out.
-func doubtful(st *state.State, stage task.StageID, t *sheaves.Task) (host task.HostID, is bool) {
-	if t.Missing || t.Fail != 0 || t.Audit.Settled {
-		return 0, false
-	}
-	var life uint32
-	for _, a := range t.Attempts {
-		if a.End != sheaves.Valid {
-			continue
-		}
-		if life != 0 || a.Vote.Life == 0 {
-			return 0, false
-		}
-		life = a.Vote.Life
-	}
-	return st.Trust.LifeOver(stage, life)
 }

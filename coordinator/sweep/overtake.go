@@ -76,9 +76,6 @@ func (s *Sweeper) overtake(ctx context.Context) (bool, error) {
 func (s *Sweeper) waitedFor() (all []waited) {
 	now := s.node.Now()
 	s.node.View(func(st *state.State) {
-		if state.Fit(&state.Overtake{}, st.Version()) != nil {
-			return
-		}
 		ending := st.Ending()
 		for k, left := 0, atATime; k < len(ending) && left > 0; k++ {
 			s.turn++

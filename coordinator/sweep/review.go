@@ -70,7 +70,8 @@ func (s *Sweeper) review(ctx context.Context) (bool, error) {
 }
 
 // suspects finds the released results that a convicted account returned, that were reduced from a corrected result, or
-// that were reused, since nothing records who returned those.
+// that were reused, since nothing records who returned those. In a converted job it also finds those that rest on a host
+// that the old rules caught. Such a job may have no referee, so votes correct these results and its reduction.
 func (s *Sweeper) suspects(ctx context.Context, r *revision) error {
 	most := task.MaxExams
 	if r.level > 0 {
@@ -83,6 +84,8 @@ func (s *Sweeper) suspects(ctx context.Context, r *revision) error {
 		}
 		s.node.View(func(st *state.State) {
 			corrected := withCorrections(st, r.stage).corrected
+			j, _ := st.Job(st.JobOf(r.stage))
+			refereed := st.Work.Exact(r.stage) && (r.level > 0 || st.Stage(r.stage).Sampling.Doubted)
 			convicted := func(a sheaves.Attempt) bool {
 				host, _, _ := st.Registry.Author(sheaf.Hosts[a.Host])
 				return a.End.Right() && st.Trust.ConvictedAt(r.stage, host) != nil
@@ -90,11 +93,16 @@ func (s *Sweeper) suspects(ctx context.Context, r *revision) error {
 			for i := max(r.from, sheaf.First); i < min(r.next, sheaf.First+uint64(len(sheaf.Tasks))); i++ {
 				t := sheaf.Task(i)
 				correction, known := corrected[i]
-				doubtful := !t.Origin.Job.IsZero() || slices.ContainsFunc(t.Attempts, convicted)
+				doubtful := refereed && (!t.Origin.Job.IsZero() || slices.ContainsFunc(t.Attempts, convicted))
+				host, caught := st.Trust.RestsOnCaught(r.stage, sheaf, i)
 				switch {
-				case t.Fail != 0 || !r.readsCorrection(i) && (known || !doubtful):
+				case t.Fail != 0 || !r.readsCorrection(i) && (known || !doubtful && !caught):
 				case len(r.exams) == most:
 					r.next = i
+				case j.Converted && r.readsCorrection(i):
+					r.exams = append(r.exams, state.Exam{Index: i})
+				case caught && !doubtful:
+					r.exams = append(r.exams, state.Exam{Index: i, Host: host})
 				case known:
 					r.exams = append(r.exams, state.Exam{Index: i, Was: &correction.Now})
 				default:

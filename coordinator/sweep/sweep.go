@@ -144,8 +144,8 @@ func (s *Sweeper) followClock(ctx context.Context) error {
 		{time.Second, s.finding(releases)}, // a referee may have stopped calling
 		{5 * time.Second, s.closeSilent},
 		{time.Second, s.finding(lendersTotals)},
-		{10 * time.Second, s.finding(lagging, nextEpoch, deserted, jobsToForget)},
-		{time.Hour, s.finding(oldSessions, endedHosts, outdated)},
+		{10 * time.Second, s.finding(lagging, deserted, jobsToForget)},
+		{time.Hour, s.finding(oldSessions, endedHosts)},
 	}
 	var elapsed time.Duration
 	var grace reprieve
@@ -167,7 +167,7 @@ func (s *Sweeper) followClock(ctx context.Context) error {
 // Round does what follows from the state as it is now, but for sealing, examinations, chains and reuse, and reports whether there was
 // something to do. It is for who leads without the loops of Run, in a time of his own.
 func (s *Sweeper) Round(ctx context.Context) (busy bool, err error) {
-	busy, err = s.finding(votesOfLiars, redraws, verdicts, releases)(ctx)
+	busy, err = s.finding(releases)(ctx)
 	if err != nil {
 		return busy, err
 	}
