@@ -44,6 +44,7 @@ type Agent struct {
 	room    *Room
 	unlock  func() error
 	began   atomic.Bool
+	kept    int // see Kept
 
 	downloader *remote.Downloader // of public blobs, over remote
 
@@ -139,6 +140,7 @@ func (a *Agent) openJournal() (err error) {
 	if a.stored, err = a.journal.State(); err != nil {
 		return err
 	}
+	a.kept = len(a.stored.Held)
 	if a.stored.Owner == nil {
 		return nil
 	}
@@ -321,8 +323,13 @@ func (a *Agent) Run(ctx context.Context) error {
 	if a.began.Swap(true) {
 		return errors.New("this agent has already been run; open a new one")
 	}
-	return newRun(a).loop(ctx)
+	r := newRun(a)
+	defer func() { a.kept = len(r.queue) }()
+	return r.loop(ctx)
 }
+
+// Kept returns how many tasks remain for the next start. It must not be called during Run.
+func (a *Agent) Kept() int { return a.kept }
 
 // Read reads public JSON of at most 1 MiB from a coordinator. It may be called from any goroutine until Close.
 func (a *Agent) Read(ctx context.Context, path string, into any) error {

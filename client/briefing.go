@@ -41,8 +41,7 @@ func (r *run) knownJobs(now time.Time) []task.JobID {
 	return jobs[:min(len(jobs), protocol.MaxKnownJobs)]
 }
 
-// takeBriefing records the volunteer's totals, and describes the jobs of queued and newly accepted attempts. An older
-// coordinator sends no briefing.
+// takeBriefing records the volunteer's totals, and describes the jobs of queued and newly accepted attempts.
 func (r *run) takeBriefing(now time.Time, b *protocol.Briefing, accepted []*held) {
 	if b == nil {
 		r.totals = nil

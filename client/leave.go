@@ -59,10 +59,6 @@ func (r *run) leave() error {
 			}
 		}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	// Status reads the old slice without the lock.
-	r.status.Tasks = slices.DeleteFunc(slices.Clone(r.status.Tasks), func(t TaskStatus) bool { return r.index[t.Attempt] == nil })
 	return nil
 }
 

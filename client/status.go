@@ -36,8 +36,7 @@ type Status struct {
 	Members    []protocol.Member
 	NextCall   time.Time // when it calls a coordinator, where nothing happens before; zero: it is calling, or plans no call
 
-	// Totals come from the latest reply, and must not be modified. They are nil before the first reply, and if the
-	// coordinator is too old to send them.
+	// Totals come from the latest reply, and must not be modified. They are nil before the first reply.
 	Totals    *protocol.Totals
 	CanAppear bool // the agent has the account's key, which Appear needs
 
@@ -253,27 +252,15 @@ func (r *run) send(e Event, h *held) {
 	r.cfg.Observe(e)
 }
 
-// found tells, once for each, that others did not confirm a result. The usual cause is a machine that miscounts.
+// found tells, once for each, that others did not confirm a result. The usual cause is a machine that miscounts. A leader of
+// version 4 also reports hosts that are only on trial, which still get tasks.
 func (r *run) found(f *protocol.Found) {
-	if f == nil && r.lastFound.Trials > 0 {
-		r.lastFound = protocol.Found{}
-		r.tell(EventFound, nil, "This machine computed its test tasks correctly, and will receive work as before.")
-	}
-	if f == nil || r.lastFound == *f || task.CheckHandle(f.Project) != nil || task.CheckHandle(f.App) != nil {
+	if f == nil || !f.Barred || r.lastFound == *f || task.CheckHandle(f.Project) != nil || task.CheckHandle(f.App) != nil {
 		return
 	}
-	known := r.lastFound.Job == f.Job && r.lastFound.Level == f.Level && r.lastFound.Index == f.Index
 	r.lastFound = *f
-	if known {
-		return // only fewer results to confirm
-	}
-	text := fmt.Sprintf("Another machine got a different result for task %d of %s/%s (job %s). This machine's results that are not final will be checked again. ", f.Index, f.Project, f.App, f.Job)
-	if f.Barred {
-		text += "For now, it will receive no more tasks of that kind. "
-	} else {
-		text += fmt.Sprintf("This machine must first repeat %d tasks with known results. If it gets them right, it will receive work as before. ", f.Trials)
-	}
-	text += "The usual causes are bad memory and overclocking."
+	text := fmt.Sprintf("Another machine got a different result for task %d of %s/%s (job %s). This machine's results that are not final will be checked again. ", f.Index, f.Project, f.App, f.Job) +
+		"For now, it will receive no more tasks of that kind. The usual causes are bad memory and overclocking."
 	r.send(Event{Kind: EventFound, Text: text, Subject: Subject{Job: f.Job, Level: f.Level, Index: f.Index, Project: f.Project, App: f.App}}, nil)
 }
 

@@ -323,6 +323,7 @@ func (a *Assembly) initCluster(ctx context.Context) error {
 	if b := id.Bootstrap; fresh && b != nil {
 		_, err := a.Node.Propose(ctx, &state.InitCluster{
 			ID: id.Cluster, Secret: id.Secret, Operator: b.Operator, Anyone: b.Anyone, Publishers: b.Publishers,
+			Version: cmp.Or(a.parts.Newest, state.Newest),
 		})
 		if errors.Is(err, consensus.ErrNotLeader) || errors.Is(err, consensus.ErrUnknown) {
 			return nil // the next leader, this node again, does it

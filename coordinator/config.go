@@ -47,7 +47,7 @@ type Config struct {
 
 	MaxConnections int            // of clients, fewer where there are not enough file descriptors; 0: DefaultConnections
 	MaxPerHost     int            // of them, from one address; 0: no bound
-	SharedNetworks []netip.Prefix // of many strangers: that two hosts are in the same one says nothing
+	SharedNetworks []netip.Prefix // of many strangers, so no limit per network applies
 
 	Inspect requests.Inspect // looks through published modules; nil: this process does
 	Logger  *slog.Logger

@@ -107,6 +107,7 @@ func VerifyPin(pin task.Digest, shown []*x509.Certificate, now time.Time) error 
 		return fmt.Errorf("%w: got %s, expected %s; ask the operator for the coordinator's current address. If it has not changed, do not continue: someone may be intercepting the connection", ErrFingerprint, Fingerprint(shown[len(shown)-1]), pin)
 	}
 	chains, err := leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, CurrentTime: now})
+	// Coordinators of cluster version 4 cross-sign the issuer of their public certificate, for that certificate's names.
 	limitsNames := func(c *x509.Certificate) bool { return len(c.PermittedDNSDomains) > 0 }
 	switch {
 	case err == nil && len(leaf.DNSNames)+len(leaf.IPAddresses) == 0 && slices.ContainsFunc(chains[0], limitsNames):

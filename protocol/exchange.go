@@ -35,10 +35,10 @@ type HostFacts struct {
 	// Region is where it is, as its owner declares it. Nothing derives it.
 	Region task.Region `msgpack:"r,omitempty"`
 	// Batch marks a host that lasts for one allocation of a batch system. It is retired once it leaves or goes silent.
-	Batch bool `msgpack:"b,omitempty" since:"3,omit"`
+	Batch bool `msgpack:"b,omitempty"`
 	// Machine is equal for an account's hosts that run on the same computer, or 0 if unknown. It is a hash of the
 	// computer's name, keyed with the account's secret key so that the name cannot be guessed.
-	Machine uint64 `msgpack:"n,omitempty" since:"3,omit"`
+	Machine uint64 `msgpack:"n,omitempty"`
 }
 
 // Tab reports whether the machine is a browser's tab.
@@ -236,7 +236,7 @@ type Found struct {
 	Returned task.Digest `msgpack:"r"` // digest of the list of outputs
 	Accepted task.Digest `msgpack:"a"`
 	At       task.Millis `msgpack:"t"`
-	Trials   uint8       `msgpack:"k"` // known results that it has to confirm before all is as it was
+	Trials   uint8       `msgpack:"k"` // always 0
 	Barred   bool        `msgpack:"b"` // it gets nothing more of the program, or for a week of its publisher
 }
 

@@ -1,5 +1,5 @@
 // Package protocol is what clients, publishers and coordinators say to each other: signed requests, exchanges, replies,
-// error codes, and the JSON that anyone may read. docs/build/protocol.md describes it for other implementations.
+// error codes, and the JSON that anyone may read. docs/build/clients.md describes it for other implementations.
 //
 // A request that changes something is an Envelope: a payload, numbered within a session of its sender's key (R2) and
 // signed by it. Messages are msgpack in a frame of package wire; a reader skips fields it does not know, so a newer

@@ -12,8 +12,8 @@ const (
 
 // Given is an amount of donated work: valid results that are final, and the credit that they earned.
 type Given struct {
-	Results uint64 `json:"results" msgpack:"r,omitempty" since:"3"`
-	Credit  uint64 `json:"credit" msgpack:"c,omitempty" since:"3"`
+	Results uint64 `json:"results" msgpack:"r,omitempty"`
+	Credit  uint64 `json:"credit" msgpack:"c,omitempty"`
 }
 
 // Plus returns the sum of two amounts.
@@ -55,10 +55,10 @@ type AnnouncedLent struct {
 
 // Receipt is a lender's total, with its place in the borrower's log. The total is zero if that log has none yet.
 type Receipt struct {
-	Lender     string `json:"lender,omitempty" msgpack:"l,omitempty" since:"3"` // the key of the lender's log
-	Total      Given  `json:"total" msgpack:"t,omitempty" since:"3"`
-	Entry      uint64 `json:"entry,omitempty" msgpack:"e,omitempty" since:"3"`      // an AnnouncedBorrowed
-	Checkpoint string `json:"checkpoint,omitempty" msgpack:"c,omitempty" since:"3"` // signed by the borrower; covers Entry
+	Lender     string `json:"lender,omitempty" msgpack:"l,omitempty"` // the key of the lender's log
+	Total      Given  `json:"total" msgpack:"t,omitempty"`
+	Entry      uint64 `json:"entry,omitempty" msgpack:"e,omitempty"`      // an AnnouncedBorrowed
+	Checkpoint string `json:"checkpoint,omitempty" msgpack:"c,omitempty"` // signed by the borrower; covers Entry
 }
 
 func (*AnnouncedBorrowed) announces() string { return "borrowed" }

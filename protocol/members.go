@@ -63,7 +63,7 @@ type MembersView struct {
 	Removed []task.NodeID  `json:"removed,omitempty"` // for good: their names are not used again
 	OK      bool           `json:"ok"`                // nothing is wrong
 	Reasons []string       `json:"reasons,omitempty"`
-	Health  Health         `json:"health,omitzero"` // the reasons in detail; older coordinators omit it
+	Health  Health         `json:"health,omitzero"` // the reasons in detail
 
 	LastBackup time.Time `json:"last_backup,omitzero"` // by the wall clock; missing: none is known
 }
@@ -88,7 +88,7 @@ type MemberView struct {
 	CopiedBytes int64       `json:"copied_bytes,omitempty"` // while it joins
 	Waits       string      `json:"waits,omitempty"`        // what a member that joins or leaves waits for
 	Replaces    task.NodeID `json:"replaces,omitempty"`     // the lost member whose place it takes
-	Program     string      `json:"program,omitempty"`      // its version; older programs do not say
+	Program     string      `json:"program,omitempty"`      // its version
 	ClockOffset int64       `json:"clock_offset_ms"`        // how far its wall clock is ahead of the median of all
 }
 

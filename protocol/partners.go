@@ -29,25 +29,25 @@ const (
 // ClusterRef identifies a cluster, and says where to find it. Any cluster can claim any ID, so two references mean the
 // same cluster only if their keys are equal.
 type ClusterRef struct {
-	ID   task.ClusterID `json:"id" msgpack:"i" since:"3"`
-	Name string         `json:"name,omitempty" msgpack:"n,omitempty" since:"3"`
-	URLs []string       `json:"urls" msgpack:"u,omitempty" since:"3"` // of its coordinators
-	Key  string         `json:"key" msgpack:"k" since:"3"`            // of its public log, as ID+HASH+KEY
+	ID   task.ClusterID `json:"id" msgpack:"i"`
+	Name string         `json:"name,omitempty" msgpack:"n,omitempty"`
+	URLs []string       `json:"urls" msgpack:"u,omitempty"` // of its coordinators
+	Key  string         `json:"key" msgpack:"k"`            // of its public log, as ID+HASH+KEY
 }
 
 // Partner is an agreement to lend volunteers to another cluster.
 type Partner struct {
-	Cluster ClusterRef `json:"cluster" msgpack:"c" since:"3"`
+	Cluster ClusterRef `json:"cluster" msgpack:"c"`
 
 	// Share is the percentage of a volunteer's time that the partner gets even while there is work at home. Every
 	// partner also gets idle time.
-	Share uint8 `json:"share_percent" msgpack:"s,omitempty" since:"3"`
+	Share uint8 `json:"share_percent" msgpack:"s,omitempty"`
 }
 
 // Closing announces that a cluster is closing or moving, and names the cluster that its volunteers may follow.
 type Closing struct {
-	Successor ClusterRef `json:"successor" msgpack:"s" since:"3"`
-	Message   string     `json:"message,omitempty" msgpack:"m,omitempty" since:"3"`
+	Successor ClusterRef `json:"successor" msgpack:"s"`
+	Message   string     `json:"message,omitempty" msgpack:"m,omitempty"`
 }
 
 // PartnerList is the part of a cluster's policy that concerns other clusters.

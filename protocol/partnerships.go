@@ -6,10 +6,10 @@ import "github.com/sheafgrid/sheaf/task"
 type Partnerships struct {
 	// Version is 0 until the first change. It then rises at least as fast as cluster time in seconds, so a cluster that
 	// is restored from a backup does not reuse a version.
-	Version  uint32      `json:"version" msgpack:"v,omitempty" since:"3"`
-	Changed  task.Millis `json:"changed_ms,omitempty" msgpack:"t,omitempty" since:"3"`
-	Partners []Partner   `json:"partners,omitempty" msgpack:"p,omitempty" since:"3"`
-	Closing  *Closing    `json:"closing,omitempty" msgpack:"c,omitempty" since:"3"`
+	Version  uint32      `json:"version" msgpack:"v,omitempty"`
+	Changed  task.Millis `json:"changed_ms,omitempty" msgpack:"t,omitempty"`
+	Partners []Partner   `json:"partners,omitempty" msgpack:"p,omitempty"`
+	Closing  *Closing    `json:"closing,omitempty" msgpack:"c,omitempty"`
 }
 
 // ChangePartners ends one agreement, makes or updates another, or does both at once. Only an admin may ask. To accept a

@@ -82,6 +82,7 @@ type SetAccess struct {
 type AccessView struct {
 	MembersOnly bool        `json:"members_only"`
 	Unconfirmed bool        `json:"unconfirmed"` // the cluster was restored, so its members and shares do not count yet
+	Operators   []Operator  `json:"operators,omitempty"`
 	Members     []PartyView `json:"members,omitempty"`
 	Shares      []ShareView `json:"shares,omitempty"`
 }

@@ -1,14 +1,7 @@
 package protocol
 
-import "github.com/sheafgrid/sheaf/task"
-
-// PathPrograms is where a cluster says how a program is published (GET, see ProgramPath: ProgramView).
+// PathPrograms is where a cluster says how a program is published (GET, with a ProgramView as the answer).
 const PathPrograms = "/v1/programs/"
-
-// ProgramPath is that of one program in one project.
-func ProgramPath(project string, program task.Digest) string {
-	return PathPrograms + project + "/" + program.String()
-}
 
 // ProgramView is GET /v1/programs/{project}/{digest}.
 type ProgramView struct {

@@ -36,7 +36,7 @@ type Submit struct {
 	Within  task.Millis `msgpack:"w,omitempty"` // in which it is to be done; 0: no time is to be agreed on
 	Keep    task.Millis `msgpack:"k,omitempty"` // how long after its end it is forgotten; 0: when the policy says
 
-	Refereeing Refereeing `msgpack:"r,omitempty"` // only for clusters with ClusterView.Samples
+	Refereeing Refereeing `msgpack:"r,omitempty"`
 }
 
 // Cancel ends a job of the sender's. With a reason it ends anybody's, which a moderator may.

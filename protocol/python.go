@@ -33,10 +33,5 @@ type PythonView struct {
 	ScienceLicenses task.Digest `json:"science_licenses,omitzero"`
 }
 
-// LicenseBlobs lists the digests in the order of PythonLicenseApps.
-func (v PythonView) LicenseBlobs() [2]task.Digest {
-	return [...]task.Digest{v.Licenses, v.ScienceLicenses}
-}
-
 // Runtimes lists the digests in the order of PythonApps.
 func (v PythonView) Runtimes() [3]task.Digest { return [...]task.Digest{v.Program, v.Data, v.Science} }

@@ -8,7 +8,7 @@ type ResultsQuery struct {
 	Limit    int         // tasks: 1 to MaxPage
 	Accepted bool        // provisional results too, if the job's publisher signs the reading
 	Inline   bool        // with standard outputs and errors that are small
-	Brief    bool        // without the lists of files; older coordinators send them anyway
+	Brief    bool        // without the lists of files
 	Known    task.Digest // the tag of this page when it was read last
 }
 

@@ -22,42 +22,23 @@ type ClusterView struct {
 	Jobs     JobCounts      `json:"jobs"`
 	Hosts    int            `json:"hosts"`
 
-	// NewestMeter is the newest version of the meter that every member knows. It is missing where some know no contract
-	// w2, and may not have PathPrograms.
+	// Supported is the cluster version whose features may be used. Coordinators of version 4 omit it.
+	Supported uint16 `json:"supported_version,omitempty"`
+
+	// Programs of cluster version 4 read these fields to learn what a cluster accepts.
 	NewestMeter uint16 `json:"newest_meter,omitempty"`
-
-	// Setup reports whether the cluster accepts jobs with a task.Setup, and jobs with several calls in each task.
-	Setup bool `json:"supports_setup,omitempty"`
-
-	// Image2 reports whether the cluster accepts images of version 2, including pinned images.
-	Image2 bool `json:"supports_image2,omitempty"`
-
-	// StrictImages reports whether the cluster accepts images of version 4, and those of version 1 that refuse file locks.
-	StrictImages bool `json:"supports_strict_images,omitempty"`
-
-	// Sites reports whether the cluster accepts jobs that ask for trusted sites.
-	Sites bool `json:"supports_trusted_sites,omitempty"`
-
-	// Samples reports whether the cluster keeps new jobs' results provisional for a referee's sample, and takes rulings.
-	Samples bool `json:"supports_samples,omitempty"`
-
-	// Private reports whether the cluster accepts private jobs.
-	Private bool `json:"supports_private,omitempty"`
-
-	// Joins reports whether the cluster accepts jobs with rules for joining their files.
-	Joins bool `json:"supports_joins,omitempty"`
-
-	// PublicFiles reports whether a private job may have public blobs among its programs and inputs.
-	PublicFiles bool `json:"supports_public_files,omitempty"`
+	Setup       bool   `json:"supports_setup,omitempty"`
+	Image2      bool   `json:"supports_image2,omitempty"`
+	Sites       bool   `json:"supports_trusted_sites,omitempty"`
+	Samples     bool   `json:"supports_samples,omitempty"`
+	Private     bool   `json:"supports_private,omitempty"`
+	Logs        bool   `json:"supports_logs,omitempty"`
 
 	// MembersOnly reports whether reading, submitting and volunteering all need an approved account.
 	MembersOnly bool `json:"members_only,omitempty"`
 
-	// Unconfirmed reports whether the cluster was restored, and admits only operators and owners until an admin confirms who has access.
+	// Unconfirmed reports whether the cluster was restored, and admits only its first admin and owners until that admin confirms who has access.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
-
-	// Logs reports whether the cluster serves the logs of tasks to their publishers.
-	Logs bool `json:"supports_logs,omitempty"`
 
 	// Fingerprint is that of the cluster's own certificate authority. A client that remembers it can still connect when
 	// a public certificate expires or is removed.

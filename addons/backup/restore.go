@@ -70,15 +70,17 @@ func (c *RestoreCommand) Run(a *terminal.Terminal) error {
 		a.Say("State as of:    %s. Later changes that only the other nodes had are missing.", time.UnixMilli(m.Wall).Format(time.RFC3339))
 		a.Say("Start the node: sheaf coordinator --data %s", terminal.ShellWord(c.Data))
 		a.Say("Add any other flags that the survivor %s had. The node is called %s, and takes over the address %s.", done.Survivor, done.Node, done.URL)
-		a.Say("If operator.key is lost, then run: sheaf operator keys replace operator --data %s --account new.key", terminal.ShellWord(c.Data))
 	} else {
 		c.sayHowToStart(a, done)
 	}
+	a.Say("Admin:          %s, with the key %s", done.Admin.Name, done.Admin.Key)
+	a.Say("If that key is lost or was revoked since, run this as soon as the node is up: sheaf operator keys replace %s --data %s --account new.key",
+		done.Admin.Name, terminal.ShellWord(c.Data))
 	if done.Unconfirmed {
-		a.Say("Admitted:       only operators and the owners of jobs, because members or shares may have been withdrawn since.")
+		a.Say("Admitted:       only this admin and the owners of jobs, because operators, members or shares may have been withdrawn since.")
 		a.Say("No tasks are handed out until you confirm who has access. Once the node is running, begin with: sheaf operator access")
 	} else {
-		a.Say("Admitted:       everyone. The restored state has no members or private jobs. If you closed the cluster later, run this again: sheaf operator access members")
+		a.Say("Admitted:       everyone. The restored state has no members, private jobs or other operators. If you closed the cluster later, run this again: sheaf operator access members")
 	}
 	if done.NewFingerprint && !c.Fork {
 		a.Say("WARNING: volunteers identify the cluster by a fingerprint that this node does not have. Unless the node serves the old certificate (--tls-cert), every volunteer will need a new address. To avoid that, delete %s and restore again with --cluster-key FILE, using cluster.key from an old data directory.", c.Data)

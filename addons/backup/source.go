@@ -64,21 +64,13 @@ func (c Source) Blob(ctx context.Context, area inventory.Area, digest task.Diges
 	return b.Size, b, err
 }
 
-const (
-	reportWithin = 10 * time.Second // how long the coordinators have to record a backup
-	reportSince  = 2                // the first cluster version that records backups
-)
+// reportWithin is how long the coordinators have to record a backup.
+const reportWithin = 10 * time.Second
 
 // report tells the cluster that a backup up to a log index is complete, for its pages and alerts.
 func (c Source) report(ctx context.Context, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, reportWithin)
 	defer cancel()
-	v, err := c.Remote.Cluster(ctx)
-	switch {
-	case err == nil && v.Version < reportSince:
-		err = errors.New("this requires a newer version of sheaf on every coordinator")
-	case err == nil:
-		_, err = c.Remote.Post(ctx, fmt.Sprint(protocol.PathBackups, index), nil, 0, c.Key)
-	}
+	_, err := c.Remote.Post(ctx, fmt.Sprint(protocol.PathBackups, index), nil, 0, c.Key)
 	return err
 }

@@ -45,7 +45,7 @@ func (c *enableCommand) Run(a *app) error {
 	case c.Dir == "" && c.StartOver:
 		return terminal.Usagef("--start-over needs a directory; make one with: sheaf operator boinc sign DIR --key FILE")
 	}
-	s, err := c.UpgradedOperator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func setEnabled(a *app, s *admin.Client, on bool) (when string, err error) {
 	next := v.Latest()
 	if next.BoincOff == on {
 		next.BoincOff = !on
-		_, err = s.CallUpgraded(a.Context, protocol.PurposeSetPolicy, protocol.SetPolicy{Policy: next})
+		_, err = s.Call(a.Context, protocol.PurposeSetPolicy, protocol.SetPolicy{Policy: next})
 	}
 	if days := v.Policy.Days(&next); days > 0 && v.Policy.BoincOff == on {
 		return fmt.Sprintf("within %s, when the pending policy takes effect", terminal.Plural(int(days), "day")), err

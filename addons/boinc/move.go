@@ -94,7 +94,7 @@ func (c *moveCommand) connect(a *app) (*admin.Client, error) {
 	if c.Project == "" {
 		return nil, terminal.Usagef("name the project that the volunteers will work for with --project, or use --dry-run")
 	}
-	cluster, err := c.UpgradedOperator(a)
+	cluster, err := c.Operator(a)
 	if err != nil {
 		return nil, err
 	}

@@ -141,7 +141,6 @@ func (f *dirArgument) sign(a *app, keys formats.Keys, programs []formats.Program
 	a.Say("Signed with key %s, in %s:", signed.Key.Fingerprint(), f.Dir)
 	showVersions(a, signed)
 	a.Say("Publish it with: sheaf operator boinc enable %s", terminal.ShellWord(f.Dir))
-	a.Say("Older coordinators each need a copy instead: sheaf coordinator --boinc --boinc-application %s", terminal.ShellWord(f.Dir))
 	return nil
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/coordinator/front"
 	"github.com/sheafgrid/sheaf/lab/freeport"
+	"github.com/sheafgrid/sheaf/protocol"
 )
 
 var pebble = flag.String("pebble", "", "directory with the programs pebble and pebble-challtestsrv, Let's Encrypt's test servers")
@@ -72,7 +73,7 @@ func TestACMEWithPebble(t *testing.T) {
 	var last *x509.Certificate
 	for _, what := range []string{"the first certificate", "its renewal"} {
 		await(t, what, func() bool {
-			if _, err := handshake(url, released(f.Fingerprint())); err != nil {
+			if _, err := handshake(url, protocol.Address{Base: one.Base, Pin: f.Fingerprint()}.TLS(time.Now)); err != nil {
 				t.Fatalf("a pinned client, before %s: %v", what, err)
 			}
 			chain, err := handshake(url, &tls.Config{ServerName: "one.example", RootCAs: roots, NextProtos: []string{"http/1.1"}})

@@ -14,16 +14,10 @@ import (
 
 // prepare makes an external certificate ready to be served.
 func (s *Source) prepare(c *tls.Certificate) *front.Certificate {
-	out := &front.Certificate{Certificate: c, CrossSigned: c}
+	out := &front.Certificate{Certificate: c}
 	chain, err := verify(c, s.front.Address.Hostname(), s.front.Now())
 	if err != nil && s.acme == nil {
 		out.Pin = protocol.Fingerprint(chain[len(chain)-1]) // the last certificate in the file changes least often
-	}
-	issuer := chain[min(1, len(chain)-1)]
-	if more, err := s.front.Authority.CrossSign(c.Leaf, issuer); err == nil {
-		both := *c
-		both.Certificate = slices.Concat(c.Certificate, more)
-		out.CrossSigned = &both
 	}
 	return out
 }
@@ -43,6 +37,12 @@ func verify(c *tls.Certificate, host string, now time.Time) ([]*x509.Certificate
 		return given, err
 	}
 	return chains[0], nil
+}
+
+// hasIssuer reports whether a certificate is self-signed, or followed by its issuer.
+func hasIssuer(c *tls.Certificate) bool {
+	issuer, err := x509.ParseCertificate(c.Certificate[min(1, len(c.Certificate)-1)])
+	return err == nil && issuer.CheckSignature(c.Leaf.SignatureAlgorithm, c.Leaf.RawTBSCertificate, c.Leaf.Signature) == nil
 }
 
 func checkDates(c *x509.Certificate, now time.Time) error {

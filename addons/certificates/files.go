@@ -129,13 +129,13 @@ func (s *Source) check(c *front.Certificate) error {
 }
 
 // needsTrust reports whether callers depend on a certificate being publicly trusted. That is so if it replaces a trusted
-// one, or if it lacks the chain that clients with the cluster's fingerprint need.
+// one, or if its issuer is missing, which suggests a public certificate without its chain.
 func (s *Source) needsTrust(c *front.Certificate) bool {
 	if current := s.announced(); current != nil {
 		return current.Pin.IsZero()
 	}
 	previous := s.front.Previous
-	return s.front.Kind == front.Own || previous.Encrypted() && (previous.Pin.IsZero() || s.privatePin.IsZero() && c.CrossSigned == c.Certificate)
+	return s.front.Kind == front.Own || previous.Encrypted() && (previous.Pin.IsZero() || s.privatePin.IsZero() && !hasIssuer(c.Certificate))
 }
 
 // loadPrivatePin finds the fingerprint of the last privately issued certificate that the node announced. It is kept in

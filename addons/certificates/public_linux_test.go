@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,13 +57,6 @@ func handshake(url string, config *tls.Config) ([]*x509.Certificate, error) {
 	return conn.ConnectionState().PeerCertificates, nil
 }
 
-// released is how the released clients connect: they offer no protocols.
-func released(pin task.Digest) *tls.Config {
-	c := protocol.Address{Base: one.Base, Pin: pin}.TLS(time.Now)
-	c.NextProtos = nil
-	return c
-}
-
 // checkCallers connects in every way. Callers without the cluster's fingerprint need a public certificate.
 func checkCallers(t *testing.T, f *port, url string, isPublic bool) {
 	t.Helper()
@@ -73,12 +65,10 @@ func checkCallers(t *testing.T, f *port, url string, isPublic bool) {
 		works  bool
 	}{
 		"pinned":                    {protocol.Address{Base: one.Base, Pin: f.Fingerprint()}.TLS(time.Now), true},
-		"pinned, released":          {released(f.Fingerprint()), true},
 		"fingerprint remembered":    {one.ClusterTLS(f.Fingerprint(), time.Now), true},
 		"not pinned":                {one.TLS(time.Now), isPublic},
-		"not pinned, released":      {released(task.Digest{}), isPublic},
 		"browser":                   {&tls.Config{ServerName: "one.example", NextProtos: []string{"h2", "http/1.1"}}, isPublic},
-		"pinned to another cluster": {released(task.Digest{1}), false},
+		"pinned to another cluster": {protocol.Address{Base: one.Base, Pin: task.Digest{1}}.TLS(time.Now), false},
 	} {
 		if _, err := handshake(url, k.config); (err == nil) != k.works {
 			t.Errorf("%s, with a public certificate %t: %v", name, isPublic, err)
@@ -110,20 +100,6 @@ func TestGoingPublicAndBack(t *testing.T) {
 			must(f.source.Reload())
 			checkCallers(t, f, url, false)
 		})
-	}
-}
-
-// Anyone can copy the cross-signed certificate, and anyone can get a certificate from the same issuer.
-func TestCrossSignatureCoversNoOtherName(t *testing.T) {
-	path := save(t, public.Issue("one.example", nextMonth))
-	f := open(t, front.Config{Kind: front.Files, Address: one, Cert: path, Key: path})
-	chain := must(handshake(serve(t, f), released(f.Fingerprint())))
-	for _, host := range []string{"other.example", "someone.example", "*.example", "192.0.2.1", "2001:db8::1", ""} {
-		text := public.Issue(host, nextMonth)
-		chain[0] = must(tls.X509KeyPair(text, text)).Leaf
-		if err := protocol.VerifyPin(f.Fingerprint(), chain, time.Now()); !errors.Is(err, protocol.ErrUntrusted) {
-			t.Errorf("%s: got %v, want ErrUntrusted", host, err)
-		}
 	}
 }
 

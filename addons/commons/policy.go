@@ -108,9 +108,6 @@ func (c *PolicyCommand) show(a *app) error {
 
 // showLosses prints how many additional jobs a policy deletes as soon as it takes effect.
 func showLosses(a *app, s *admin.Client, next *charter.Policy, from task.Millis) error {
-	if err := s.CheckUpgraded(a.Context); err != nil {
-		return err
-	}
 	before := max(1, from-task.Millis(next.Keep)*charter.Day)
 	jobs, err := s.Kept(a.Context, url.Values{"ended_before": {fmt.Sprint(int64(before))}})
 	lost, bytes := 0, uint64(0)

@@ -83,7 +83,7 @@ func (c *sitesRemoveCommand) Run(a *app) error {
 
 // setSite sends the request, and prints the answer for --json. An empty name removes the site.
 func setSite(a *app, f *operate.Flags, who, name string) (key task.Key, done *protocol.Done, err error) {
-	s, err := f.UpgradedOperator(a)
+	s, err := f.Operator(a)
 	if err != nil {
 		return key, nil, err
 	}

@@ -2,7 +2,6 @@ package commons
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -70,9 +69,6 @@ func (c *getStatementCommand) fetch(a *app) ([]byte, error) {
 	s, err := c.Reader(a)
 	if err != nil {
 		return nil, err
-	}
-	if !s.Remote.Contact().View.Image2 { // statements came with the same release; a missing route would be retried slowly
-		return nil, errors.New("the cluster is too old to issue statements; its operator must upgrade all coordinators")
 	}
 	giver, err := c.giver(a, s)
 	if err != nil {

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
-	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/publisher/table"
 )
 
@@ -34,7 +34,7 @@ func (c *UsageCommand) Run(a *terminal.Terminal) error {
 	if err != nil {
 		return err
 	}
-	all, err := admin.GetUpgraded[[]protocol.Usage](a.Context, s, protocol.PathUsage)
+	all, err := account.Get[[]protocol.Usage](a.Context, s.Account, protocol.PathUsage)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 
 // Operators lists the keys that have a role.
 func (c *Client) Operators(ctx context.Context) ([]protocol.Operator, error) {
-	return GetUpgraded[[]protocol.Operator](ctx, c, protocol.PathOperators)
+	return account.Get[[]protocol.Operator](ctx, c.Account, protocol.PathOperators)
 }
 
 // FindOperator returns the operator with the given name or key.
@@ -39,7 +39,7 @@ func (c *Client) FindParty(ctx context.Context, name string) (none protocol.Part
 	if !cut || kind != "account" && kind != "machine" {
 		kind, bare = "", name
 	}
-	found, err := GetUpgraded[[]protocol.PartyView](ctx, c, protocol.PathNamed+"?name="+url.QueryEscape(bare))
+	found, err := account.Get[[]protocol.PartyView](ctx, c.Account, protocol.PathNamed+"?name="+url.QueryEscape(bare))
 	found = slices.DeleteFunc(found, func(p protocol.PartyView) bool { return kind != "" && kind != PartyKind(p) })
 	switch {
 	case err != nil:

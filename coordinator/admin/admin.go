@@ -20,14 +20,6 @@ type Client struct {
 // New returns a client that acts in the name of a connected account.
 func New(a *account.Account) *Client { return &Client{a, cluster.New(a)} }
 
-// GetUpgraded is like account.Get, for paths that coordinators of the first release do not know.
-func GetUpgraded[T any](ctx context.Context, c *Client, path string) (v T, err error) {
-	if err := c.CheckUpgraded(ctx); err != nil {
-		return v, err
-	}
-	return account.Get[T](ctx, c.Account, path)
-}
-
 // AwaitCluster gives the cluster a few seconds to pass a check.
 func (c *Client) AwaitCluster(ctx context.Context, check func(protocol.ClusterView) error) (protocol.ClusterView, error) {
 	for deadline := time.Now().Add(4 * time.Second); ; time.Sleep(200 * time.Millisecond) {

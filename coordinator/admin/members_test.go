@@ -26,7 +26,7 @@ func TestProgressEndsWhenAMemberVotes(t *testing.T) {
 		}
 		var view any = protocol.MembersView{Members: []protocol.MemberView{member}}
 		if r.URL.Path == protocol.PathCluster {
-			view = protocol.ClusterView{Cluster: task.ClusterID{1}, Protocol: protocol.Version, Leader: "n1"}
+			view = protocol.ClusterView{Cluster: task.ClusterID{1}, Protocol: protocol.Version, Samples: true, Leader: "n1"}
 		}
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(view)

@@ -3,14 +3,12 @@ package admin
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/pace"
-	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
@@ -24,9 +22,6 @@ func (c *Client) Reclaim(ctx context.Context, say func(format string, args ...an
 	for polls, quiet := 1, 0; ; polls++ {
 		var nodes []protocol.ReclaimView
 		b, err := c.Remote.Post(ctx, path, nil, protocol.MaxReply, c.Key)
-		if errors.Is(err, remote.ErrNotCoordinator) { // it lacks the route
-			return nil, fmt.Errorf("the leader seems too old to reclaim space; upgrade it first (%w)", err)
-		}
 		if err == nil {
 			err = json.Unmarshal(b, &nodes)
 		}

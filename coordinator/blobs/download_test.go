@@ -46,7 +46,6 @@ func TestFetchResumesAtAnotherPeer(t *testing.T) {
 		mostSent int64 // by the second
 	}{
 		{"stall", func(first, _ *netNode) { first.hangAt.Store(size / 2) }, size * 6 / 10},
-		{"stall, and the other ignores ranges", func(first, second *netNode) { first.hangAt.Store(size / 2); second.old.Store(true) }, size * 11 / 10},
 		{"damage", func(first, _ *netNode) {
 			reads := 0
 			first.disk.Script(faulty.Fault{Op: faulty.ReadAt, Before: func(context.Context) error {
@@ -130,10 +129,10 @@ func TestFetchIsSharedAndOutlivesItsReaders(t *testing.T) {
 	})
 }
 
-func TestR1OldPeersAreSentLargeBlobs(t *testing.T) {
+func TestR1PeerThatFindsNoSourceIsSentTheBlob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, b := newNetwork(t, 2), content(1, 2<<20)
-		n.nodes[1].old.Store(true)
+		n.nodes[1].noSource.Store(true)
 		if err := n.nodes[0].put(t.Context(), b); err != nil || !n.nodes[1].has(task.Sum(b)) {
 			t.Errorf("got %v; the peer has the blob: %v", err, n.nodes[1].has(task.Sum(b)))
 		}

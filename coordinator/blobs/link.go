@@ -113,8 +113,8 @@ func (l *link) sendLarge(ctx context.Context, batch []*message) (digestSet, erro
 	return nil, l.note(l.store.copyTo(ctx, m.to, blobKey{m.area, m.large}))
 }
 
-// copyTo copies a blob from this node's disk to a peer. The peer fetches it, and so can resume; older versions are sent
-// the blob in one request.
+// copyTo copies a blob from this node's disk to a peer. The peer fetches it, and so can resume; if it finds no source,
+// it is sent the blob in one request.
 func (s *Store) copyTo(ctx context.Context, to Peer, blob blobKey) error {
 	peers, err := s.peers()
 	if err != nil {

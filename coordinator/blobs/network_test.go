@@ -31,7 +31,7 @@ type netNode struct {
 	accept chan net.Conn
 	closed chan struct{}
 
-	old      atomic.Bool  // it runs a version without fetches and ranges
+	noSource atomic.Bool  // it finds nothing that it is asked to fetch
 	down     atomic.Bool  // it refuses connections
 	mute     atomic.Bool  // it accepts connections and never reads
 	rate     atomic.Int64 // bytes a second that each of its answers moves; 0: no limit
@@ -72,12 +72,9 @@ func newNetwork(t *testing.T, size int) *network {
 func (n *netNode) handler() http.Handler {
 	h := n.Handler(func() uint64 { return 0 })
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if n.old.Load() {
-			r.Header.Del("Range")
-			if strings.HasSuffix(r.URL.Path, "/fetch") {
-				http.NotFound(w, r)
-				return
-			}
+		if n.noSource.Load() && strings.HasSuffix(r.URL.Path, "/fetch") {
+			http.NotFound(w, r)
+			return
 		}
 		h.ServeHTTP(w, r)
 	})

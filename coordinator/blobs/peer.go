@@ -25,7 +25,7 @@ type Peer interface {
 	Put(ctx context.Context, area Area, digest task.Digest, size int64, r io.Reader) error
 	PutBatch(ctx context.Context, area Area, parcel *Parcel) error
 	// Fetch has the peer fetch a blob from another node and store it. It returns storage.ErrNotFound if the peer does
-	// not find the blob, or runs a version that cannot be asked this.
+	// not find the blob.
 	Fetch(ctx context.Context, area Area, digest task.Digest, from task.NodeID) error
 	// Keep asks for blobs to be kept for a while, and returns those that the peer does not have.
 	Keep(ctx context.Context, area Area, digests []task.Digest) (missing []task.Digest, err error)
@@ -130,8 +130,8 @@ func (p remotePeer) Get(ctx context.Context, area Area, digest task.Digest, offs
 		err = fmt.Errorf("%w: the blob's length is missing", wire.ErrMalformed)
 	case res.StatusCode == http.StatusPartialContent:
 		size += offset
-	default: // older versions ignore ranges
-		_, err = io.CopyN(io.Discard, res.Body, offset)
+	case offset > 0:
+		err = fmt.Errorf("%w: the peer ignored the range", wire.ErrMalformed)
 	}
 	if err != nil {
 		return 0, nil, errors.Join(err, res.Body.Close())

@@ -44,10 +44,9 @@ func returnResults(t *testing.T, leader *netNode, host, results int) (digests []
 // One sick peer costs the others a bounded number of connections and almost no time, and it catches up afterwards.
 func TestSickPeerIsLeftBehindAndCatchesUp(t *testing.T) {
 	for name, sicken := range map[string]func(*netNode) (cure func()){
-		"its disk hangs":          (*netNode).freeze,
-		"it never answers":        func(n *netNode) func() { n.mute.Store(true); return func() { n.mute.Store(false) } },
-		"it refuses connections":  func(n *netNode) func() { n.down.Store(true); return func() { n.down.Store(false) } },
-		"an old version is stuck": func(n *netNode) func() { n.old.Store(true); return n.freeze() },
+		"its disk hangs":         (*netNode).freeze,
+		"it never answers":       func(n *netNode) func() { n.mute.Store(true); return func() { n.mute.Store(false) } },
+		"it refuses connections": func(n *netNode) func() { n.down.Store(true); return func() { n.down.Store(false) } },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

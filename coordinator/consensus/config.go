@@ -208,10 +208,10 @@ type Measures struct {
 	LogWrite metrics.Durations // one write of entries to the log, synced
 	Persist  metrics.Durations // one snapshot, written and synced
 
-	Commands metrics.Counter // that were proposed here
-	Entries  metrics.Counter // applied
-	LogBytes metrics.Counter // written to the log
-	Terms    metrics.Counter // in which this node led
+	Commands atomic.Uint64 // that were proposed here
+	Entries  atomic.Uint64 // applied
+	LogBytes atomic.Uint64 // written to the log
+	Terms    atomic.Uint64 // in which this node led
 
 	snapshotAt    atomic.Int64 // Unix seconds of the last snapshot; 0: none since the start
 	snapshotBytes atomic.Int64

@@ -29,6 +29,8 @@ func openOne(t *testing.T, dir string) (*one, error) {
 		Node: "one", Stores: stores, Logger: quiet(), Keeper: newKeeper(),
 		Timing: consensus.Timing{Heartbeat: 50 * time.Millisecond, Lease: 50 * time.Millisecond},
 		Lead:   func(ctx context.Context) error { o.leads <- struct{}{}; <-ctx.Done(); return nil },
+		// If the wall clock moved, a slow restart would change the state by a leap in time.
+		Wall: func() time.Time { return time.Unix(1_800_000_000, 0) },
 	})
 	if err != nil {
 		for _, c := range stores.Close {

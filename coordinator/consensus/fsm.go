@@ -275,7 +275,7 @@ func (d *digests) list() []DigestAt {
 func (n *Node) Digests() []DigestAt { return n.fsm.taken.list() }
 
 // Up to version 0.1.0 the leader put small outputs into the log, behind the commands that refer to them. Nobody does
-// that any more, but logs of that time are still read, and such leaders followed while a cluster is upgraded.
+// that any more, but logs of that time are still read.
 
 // Keeper stores blobs; when PutLogged returns nil they are durable.
 type Keeper interface {

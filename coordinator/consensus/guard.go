@@ -270,6 +270,6 @@ func (t *trailing) entries(index, bytes uint64) uint64 {
 // trail has raft keep as many entries behind the next snapshot as it should.
 func (n *Node) trail() error {
 	c := n.raft.ReloadableConfig()
-	c.TrailingLogs = n.trailing.entries(n.raft.LastIndex(), n.measures.LogBytes.Value())
+	c.TrailingLogs = n.trailing.entries(n.raft.LastIndex(), n.measures.LogBytes.Load())
 	return n.raft.ReloadConfig(c)
 }

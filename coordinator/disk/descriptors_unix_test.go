@@ -31,18 +31,20 @@ func (r *onEOF) Read(b []byte) (int, error) {
 
 // Without descriptors a store may refuse a call. It must not end the node, lose a blob, or stay broken.
 func TestStoresSurviveALackOfDescriptors(t *testing.T) {
-	t.Run("files", func(t *testing.T) { lackDescriptors(t, 2) })
-	t.Run("volumes", func(t *testing.T) { lackDescriptors(t, 3) })
+	t.Run("files", func(t *testing.T) { lackDescriptors(t, false) })
+	t.Run("volumes", func(t *testing.T) { lackDescriptors(t, true) })
 }
 
-func lackDescriptors(t *testing.T, clusterVersion uint16) {
+func lackDescriptors(t *testing.T, volumes bool) {
 	d, err := disk.Open(t.Context(), disk.Config{Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	if _, err := d.Outputs.EnableVolumes(t.Context(), clusterVersion); err != nil {
-		t.Fatal(err)
+	if volumes {
+		if err := d.Outputs.EnableVolumes(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 	}
 	refused := 0
 	check := func(what string, err error) {

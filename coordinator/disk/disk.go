@@ -132,7 +132,7 @@ func (d *Disk) Run(ctx context.Context, node Node, repair Repair) error {
 	d.repair = repair
 	return pace.Together(ctx, d.Watch.Run, d.scrub.Run, d.expireUploads, d.keepBallast,
 		func(ctx context.Context) error { return d.Outputs.forget(ctx, node) },
-		func(ctx context.Context) error { return d.Outputs.tendVolumes(ctx, node, d.cfg.Logger) })
+		func(ctx context.Context) error { return d.Outputs.tendVolumes(ctx, d.cfg.Logger) })
 }
 
 // Compact frees the space of deleted outputs now. Volumes come first, since they need no room for that.

@@ -17,8 +17,8 @@ func OpenOutputs(ctx context.Context, dir string, clock *collect.Clock, bucket s
 }
 
 // EnableVolumes is enableVolumes.
-func (o *Outputs) EnableVolumes(ctx context.Context, version uint16) (bool, error) {
-	return o.enableVolumes(ctx, version, slog.New(slog.DiscardHandler))
+func (o *Outputs) EnableVolumes(ctx context.Context) error {
+	return o.enableVolumes(ctx, slog.New(slog.DiscardHandler))
 }
 
 // ForgetSealed is forgetSealed.

@@ -8,24 +8,17 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/internal/diskwatch"
-	"github.com/sheafgrid/sheaf/coordinator/state"
 )
 
-// volumesSince is the first cluster version whose programs read volumes. Until the cluster has it, an operator can go
-// back to the previous program, so every large output gets a file of its own.
-const volumesSince = 3
-
-// tendVolumes lets large outputs share volumes once the cluster's version allows that, and frees the space of deleted
-// outputs, until ctx ends.
-func (o *Outputs) tendVolumes(ctx context.Context, node Node, log *slog.Logger) error {
+// tendVolumes lets large outputs share volumes, and frees the space of deleted outputs, until ctx ends.
+func (o *Outputs) tendVolumes(ctx context.Context, log *slog.Logger) error {
 	tick := time.NewTicker(forgetEvery)
 	defer tick.Stop()
 	for decided := o.bucket != nil; ; {
 		var err error
 		if !decided {
-			var version uint16
-			node.View(func(s *state.State) { version = s.Version() })
-			decided, err = o.enableVolumes(ctx, version, log)
+			err = o.enableVolumes(ctx, log)
+			decided = err == nil
 		}
 		err = errors.Join(err, o.maintain(ctx))
 		if failure := o.onDisk.disk.Err(); failure != nil {
@@ -42,12 +35,9 @@ func (o *Outputs) tendVolumes(ctx context.Context, node Node, log *slog.Logger) 
 	}
 }
 
-// enableVolumes enables volumes if a cluster version allows them, and reports whether the question is settled.
-func (o *Outputs) enableVolumes(ctx context.Context, version uint16, log *slog.Logger) (decided bool, err error) {
-	if version < volumesSince {
-		return false, nil
-	}
-	err = o.onDisk.write(ctx, "the output format version", func(*diskwatch.Write) error {
+// enableVolumes enables volumes, unless the file system cannot have them.
+func (o *Outputs) enableVolumes(ctx context.Context, log *slog.Logger) error {
+	return o.onDisk.write(ctx, "the output format version", func(*diskwatch.Write) error {
 		err := o.large.EnableVolumes(ctx)
 		if errors.Is(err, errors.ErrUnsupported) {
 			log.Info("this file system cannot punch holes into files, so every output over 64 KiB gets a file of its own, which is slower")
@@ -55,7 +45,6 @@ func (o *Outputs) enableVolumes(ctx context.Context, version uint16, log *slog.L
 		}
 		return err
 	})
-	return err == nil, err
 }
 
 func (o *Outputs) maintain(ctx context.Context) (err error) {

@@ -3,7 +3,6 @@ package dispatch
 import (
 	"bytes"
 	"log/slog"
-	"net/netip"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -12,9 +11,9 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// I2: whoever computes a task to check somebody is told the same, byte for byte, as who
+// Whoever computes a task to check somebody is told the same, byte for byte, as who
 // computed it first. The id and the deadline alone are his own.
-func TestI2ChecksLookLikeAnyTask(t *testing.T) {
+func TestChecksLookLikeAnyTask(t *testing.T) {
 	const hosts = 8
 	f := newFleet(t, 1, 0, hosts)
 	f.submit(t, 0, 2000, task.Check{Replicate: 1, MaxAttempts: 16, Bound: task.MaxBound})
@@ -25,7 +24,7 @@ func TestI2ChecksLookLikeAnyTask(t *testing.T) {
 	for round := range 40 {
 		h := round % hosts
 		var x protocol.ExchangeReply
-		if err := d.Exchange(t.Context(), netip.Prefix{}, f.exchange(h, given[h]), &x); err != nil {
+		if err := d.Exchange(t.Context(), f.exchange(h, given[h]), &x); err != nil {
 			t.Fatal(err)
 		}
 		given[h] = append([]protocol.Attempt(nil), x.Attempts...)
@@ -81,24 +80,14 @@ func TestT3LateHostLearnsNothing(t *testing.T) {
 	}
 	report(1, first, func(int) byte { return 1 })
 	report(2, second, func(i int) byte { return byte(1 + i%2) })
-	told("two results are in", 0)
-	var verdicts, last []state.Verdict
 	var more []state.Assignment
-	for i := range uint64(tasks) {
-		v := state.Verdict{Stage: 1, Index: i, Winner: first[i]}
-		if i%2 == 0 {
-			verdicts = append(verdicts, v)
-			continue
-		}
-		verdicts = append(verdicts, state.Verdict{Stage: 1, Index: i, More: 1})
-		last, more = append(last, v), append(more, all[i])
+	for i := 1; i < tasks; i += 2 {
+		more = append(more, all[i])
 	}
-	apply(&state.Judge{Verdicts: verdicts})
 	told("half of them differ", 0)
 	third := call(3, &state.Exchange{Assign: more}).Attempts
 	told("a third host computes those", 0)
 	report(3, third, func(int) byte { return 1 })
-	apply(&state.Judge{Verdicts: last})
 	told("all are decided", 0)
 	apply(&state.Release{Stage: 1})
 	told("all are released", tasks)

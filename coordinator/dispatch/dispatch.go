@@ -17,7 +17,6 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
-	"net/netip"
 	"slices"
 	"sync"
 
@@ -109,7 +108,6 @@ type contact struct {
 	facts    protocol.HostFacts // as logged
 	seen     task.Millis        // as logged
 	closed   bool               // as logged
-	network  uint32             // as the state numbers them; 0: it says nothing
 	grams    uint16             // that a kWh costs there (carbon.Rough)
 	moved    bool               // that is not as logged
 	has      []task.AttemptID   // what the host holds or reports, in order
@@ -157,9 +155,8 @@ func (c *contact) forget() {
 }
 
 // Exchange carries out a verified exchange and fills in the answer, whose lists are made in the room that r has for
-// them. Its error is meant for the host; after a temporary one the host repeats the same request. from is the network
-// that the host calls from, or the zero value.
-func (d *Dispatcher) Exchange(ctx context.Context, from netip.Prefix, e *protocol.Envelope, r *protocol.ExchangeReply) error {
+// them. Its error is meant for the host; after a temporary one the host repeats the same request.
+func (d *Dispatcher) Exchange(ctx context.Context, e *protocol.Envelope, r *protocol.ExchangeReply) error {
 	c, ok := d.contacts.Get().(*contact)
 	if !ok {
 		c = &contact{}
@@ -182,7 +179,7 @@ func (d *Dispatcher) Exchange(ctx context.Context, from netip.Prefix, e *protoco
 		}
 		c.returned = append(c.returned, back)
 	}
-	repeated, answer, err := d.begin(c, from)
+	repeated, answer, err := d.begin(c)
 	if err != nil {
 		return err
 	}
@@ -270,7 +267,7 @@ func checkLimits(x *protocol.Exchange) error {
 
 // begin looks up who calls, whether the request was carried out before, what it reports on, and which open attempts the
 // host does not hold any more.
-func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer state.Answer, err error) {
+func (d *Dispatcher) begin(c *contact) (repeated bool, answer state.Answer, err error) {
 	now := d.node.Now()
 	d.node.View(func(s *state.State) {
 		id, h, ok := s.HostByKey(c.request.Key)
@@ -286,17 +283,11 @@ func (d *Dispatcher) begin(c *contact, from netip.Prefix) (repeated bool, answer
 		repeated, answer = known, r.Answer
 		c.facts, c.seen, c.banned = h.Facts, h.Seen, s.Registry.HostBanned(h, now).Worded()
 		c.merits, c.closed = meritsOf(s, h), h.Closed
-		if s.Version() < 3 { // the log cannot hold these yet, so they would look new in every exchange
-			c.exchange.Closing, c.exchange.Facts.Batch, c.exchange.Facts.Machine = false, false, 0
-		}
 		if minimum := s.Cluster().MinClient; c.exchange.Facts.Outdated(minimum) {
 			c.required, c.exchange.Want = minimum, 0
 		}
-		if from.IsValid() {
-			c.network = s.Registry.Network(from)
-		}
 		c.grams = carbon.Rough(string(c.exchange.Facts.Region))
-		c.moved = c.network != h.Network || c.grams != h.Grams
+		c.moved = c.grams != h.Grams
 		c.host = schedule.Host{
 			ID: id, Account: h.Account, Open: s.OpenCount(id), MayHold: protocol.MayHold(int(c.exchange.Facts.Cores)),
 			Memory: c.exchange.Facts.Memory, Allow: c.exchange.Allow, AllowAll: c.exchange.AllowAll,
@@ -370,7 +361,7 @@ func (d *Dispatcher) propose(ctx context.Context, c *contact) (state.Answer, err
 	defer func() { d.settle(overlay, picks, applied, c.host) }()
 	cmd := &state.Exchange{Request: c.request, Reports: c.reports, Dropped: c.dropped, Word: c.word, Closing: c.exchange.Closing}
 	if c.exchange.Facts != c.facts || c.moved {
-		cmd.Facts, cmd.Network, cmd.Grams = &c.exchange.Facts, c.network, c.grams
+		cmd.Facts, cmd.Grams = &c.exchange.Facts, c.grams
 	}
 	var err error
 	if cmd.Assign, err = d.makeTasks(ctx, c, picks); err != nil {

@@ -3,7 +3,6 @@ package dispatch
 import (
 	"context"
 	"log/slog"
-	"net/netip"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
@@ -52,18 +51,6 @@ func (f *fleet) exchange(host int, given []protocol.Attempt) *protocol.Envelope 
 	}
 }
 
-// judge accepts what was reported and waits for a verdict.
-func (f *fleet) judge(t testing.TB, reported []protocol.Attempt) {
-	var verdicts []state.Verdict
-	for i := range reported {
-		a, _ := f.state.Attempt(reported[i].ID)
-		if k, ok := f.state.Task(a.Stage, uint64(a.Index)); ok && k.Ripe {
-			verdicts = append(verdicts, state.Verdict{Stage: a.Stage, Index: uint64(a.Index), Winner: reported[i].ID})
-		}
-	}
-	f.apply(t, &state.Judge{Verdicts: verdicts})
-}
-
 // BenchmarkExchange is exchanges of 32 reports and 32 new tasks, from the payload
 // to the reply's bytes, the log's own included. What it allocates is garbage for
 // the leader, but for what the state keeps.
@@ -81,12 +68,11 @@ func BenchmarkExchange(b *testing.B) {
 		b.StopTimer()
 		e := f.exchange(h, given[h])
 		b.StartTimer()
-		if err := d.Exchange(b.Context(), netip.Prefix{}, e, &x); err != nil {
+		if err := d.Exchange(b.Context(), e, &x); err != nil {
 			b.Fatal(err)
 		}
 		sent = (&protocol.Reply{Exchange: &x}).Append(sent[:0])
 		b.StopTimer()
-		f.judge(b, given[h])
 		given[h] = append(given[h][:0], x.Attempts...)
 		if len(given[h]) != 32 {
 			b.Fatalf("%d attempts were given, want 32", len(given[h]))

@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"log/slog"
-	"net/netip"
 	"strings"
 	"testing"
 
@@ -16,7 +15,7 @@ func TestOnlyTheHostOfAnAttemptLeavesALog(t *testing.T) {
 	f.submit(t, 0, 1000, task.Check{Replicate: 1, MaxAttempts: 16})
 	d := New(&loneNode{f.state}, noOutputs{}, NewTasks(noOutputs{}), f.rnd, slog.New(slog.DiscardHandler))
 	var given protocol.ExchangeReply
-	if err := d.Exchange(t.Context(), netip.Prefix{}, f.exchange(0, nil), &given); err != nil {
+	if err := d.Exchange(t.Context(), f.exchange(0, nil), &given); err != nil {
 		t.Fatal(err)
 	}
 	id := given.Attempts[0].ID
@@ -30,7 +29,7 @@ func TestOnlyTheHostOfAnAttemptLeavesALog(t *testing.T) {
 		}
 		x.Reports = []protocol.Report{{Attempt: id, Failure: protocol.FailureWall, Log: &task.Log{Stdout: strings.Repeat("x", 1<<20) + "\x1bend"}}}
 		e.Payload = wire.Marshal(&x)
-		if err := d.Exchange(t.Context(), netip.Prefix{}, e, new(protocol.ExchangeReply)); err != nil {
+		if err := d.Exchange(t.Context(), e, new(protocol.ExchangeReply)); err != nil {
 			t.Fatal(err)
 		}
 		return d.TaskLog(stage, index)

@@ -37,7 +37,7 @@ func newFleet(t testing.TB, projects, jobs, hosts int) *fleet {
 		state: state.New(), overlay: schedule.NewOverlay(), rnd: rand.New(rand.NewPCG(1, 2)),
 		publisher: fleetKey(1 << 40), projects: projects, numbers: map[task.Key]uint64{}, held: make([][]task.AttemptID, hosts),
 	}
-	f.apply(t, &state.InitCluster{ID: task.ClusterID{1}, Secret: []byte("bench"), Operator: f.publisher, Anyone: true})
+	f.apply(t, &state.InitCluster{ID: task.ClusterID{1}, Secret: []byte("bench"), Operator: f.publisher, Anyone: true, Version: state.Newest})
 	for p := range projects {
 		f.apply(t, &state.CreateProject{Request: f.request(f.publisher), Name: fmt.Sprint("project-", p), AccountName: "bench"})
 		f.apply(t, &state.Publish{Request: f.request(f.publisher), Project: fmt.Sprint("project-", p), App: "app", Program: task.Sum([]byte("program")), Meter: 1})
@@ -89,7 +89,7 @@ type onItsWay struct {
 	command *state.Exchange
 }
 
-// finish applies an exchange, and judges what it brought.
+// finish applies an exchange.
 func (f *fleet) finish(t testing.TB, x *onItsWay) {
 	for _, id := range f.held[x.host] {
 		x.command.Reports = append(x.command.Reports, state.Report{Attempt: id, Work: 5_000_000, Output: task.Digest{1}})
@@ -102,14 +102,6 @@ func (f *fleet) finish(t testing.TB, x *onItsWay) {
 		t.Fatalf("%d picks, %d of them held", len(x.picks), len(answer.Attempts))
 	}
 	f.held[x.host] = answer.Attempts
-	var verdicts []state.Verdict
-	for _, r := range x.command.Reports {
-		a, _ := f.state.Attempt(r.Attempt)
-		if k, ok := f.state.Task(a.Stage, uint64(a.Index)); ok && k.Ripe {
-			verdicts = append(verdicts, state.Verdict{Stage: a.Stage, Index: uint64(a.Index), Winner: r.Attempt})
-		}
-	}
-	f.apply(t, &state.Judge{Verdicts: verdicts})
 }
 
 // BenchmarkPick measures what picking takes while exchanges are carried out:

@@ -3,7 +3,6 @@ package dispatch
 import (
 	"log/slog"
 	"math/rand/v2"
-	"net/netip"
 	"slices"
 	"testing"
 
@@ -120,7 +119,7 @@ func TestRests(t *testing.T) {
 		x.AllowAll, x.Facts = true, protocol.HostFacts{Cores: 1, Memory: 1 << 30}
 		q := f.request(f.state.Host(host).Key)
 		e := &protocol.Envelope{Key: q.Key, Session: q.Session, Opened: q.Opened, Number: q.Number, Purpose: protocol.PurposeExchange, Payload: wire.Marshal(&x)}
-		if err := d.Exchange(t.Context(), netip.Prefix{}, e, &r); err != nil {
+		if err := d.Exchange(t.Context(), e, &r); err != nil {
 			t.Fatal(err)
 		}
 		return r

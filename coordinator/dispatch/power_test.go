@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"log/slog"
-	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -114,7 +113,7 @@ func TestAHostHearsWhatItWaitsFor(t *testing.T) {
 		x := protocol.Exchange{Want: 32, AllowAll: true, Facts: protocol.HostFacts{Cores: 4, Memory: 1 << 30, Region: c.region}}
 		e := &protocol.Envelope{Key: q.Key, Session: q.Session, Opened: q.Opened, Number: q.Number, Purpose: protocol.PurposeExchange, Payload: wire.Marshal(&x)}
 		var r protocol.ExchangeReply
-		if err := d.Exchange(t.Context(), netip.Prefix{}, e, &r); err != nil {
+		if err := d.Exchange(t.Context(), e, &r); err != nil {
 			t.Fatal(err)
 		}
 		if len(r.Attempts) != c.tasks || r.Reason != c.why {

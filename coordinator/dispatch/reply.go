@@ -71,20 +71,17 @@ func (d *Dispatcher) reply(ctx context.Context, c *contact, answer state.Answer,
 	return nil
 }
 
-// found is what a host is told of a result of its that was wrong.
+// found tells a host of the wrong result that its account is convicted for, if any.
 func found(s *state.State, host task.HostID) *protocol.Found {
-	f, life := s.Trust.Struck(host)
 	c := s.Trust.Convicted(host)
-	if c != nil && !c.Blameless {
-		f, life = &c.Finding, state.Life{Version: c.Version, State: state.LifeBarred}
-	}
-	if f == nil {
+	if c == nil || c.Blameless {
 		return nil
 	}
-	_, app := s.ProgramVersion(life.Version)
+	_, app := s.ProgramVersion(c.Version)
+	f := &c.Finding
 	return &protocol.Found{
 		Project: s.Project(app.Project).Name, App: app.Name, Job: f.Job, Level: f.Level, Index: f.Index,
-		Returned: f.Returned, Accepted: f.Accepted, At: f.At, Trials: life.Trials, Barred: life.State == state.LifeBarred,
+		Returned: f.Returned, Accepted: f.Accepted, At: f.At, Barred: true,
 	}
 }
 

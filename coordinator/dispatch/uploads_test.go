@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net/netip"
 	"slices"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/coordinator/private"
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -32,7 +32,7 @@ func TestR1UploadsAreCheckedTogether(t *testing.T) {
 	outputs := &askedOutputs{awaited: awaited{here: map[task.Digest]bool{}}}
 	d := New(loneNode{f.state}, outputs, NewTasks(noOutputs{}), f.rnd, slog.New(slog.DiscardHandler))
 	var x protocol.ExchangeReply
-	if err := d.Exchange(t.Context(), netip.Prefix{}, f.exchange(0, nil), &x); err != nil || len(x.Attempts) < 4 {
+	if err := d.Exchange(t.Context(), f.exchange(0, nil), &x); err != nil || len(x.Attempts) < 4 {
 		t.Fatalf("%d attempts, %v", len(x.Attempts), err)
 	}
 	e := f.exchange(0, x.Attempts[:4])
@@ -46,17 +46,18 @@ func TestR1UploadsAreCheckedTogether(t *testing.T) {
 			digest := task.Sum(fmt.Appendf(nil, "%d %d", i, k))
 			list = append(list, task.OutputFile{Name: fmt.Sprintf("out/%03d", k), Size: int64(protocol.MaxInline/c.files + 1), Digest: digest})
 			outputs.here[digest] = k < c.uploaded
+			outputs.here[private.AttemptReceipt(f.state, x.Attempts[i].ID, digest).Digest] = k < c.uploaded
 		}
 		sent.Reports[i].Outputs, sent.Reports[i].Inline = list.Encode(), nil
 	}
 	e.Payload = wire.Marshal(&sent)
-	if err := d.Exchange(t.Context(), netip.Prefix{}, e, &x); err != nil {
+	if err := d.Exchange(t.Context(), e, &x); err != nil {
 		t.Fatal(err)
 	}
 	if want := []protocol.Ack{protocol.AckAccepted, protocol.AckRefused, protocol.AckRefused, protocol.AckAccepted}; !slices.Equal(x.Acks, want) {
 		t.Errorf("got %v, want %v", x.Acks, want)
 	}
-	if want := []int{1 + 4 + 4 + 4, 6 + 6}; !slices.Equal(outputs.questions, want) {
+	if want := []int{2 + 4 + 4 + 4, 8 + 8, 8}; !slices.Equal(outputs.questions, want) { // each file has a receipt
 		t.Errorf("the questions had %v digests, want %v", outputs.questions, want)
 	}
 }

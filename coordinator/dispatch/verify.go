@@ -45,9 +45,6 @@ func (d *Dispatcher) verify(ctx context.Context, c *contact) error {
 				return err
 			}
 			entry.Exit, entry.Work, entry.Output = r.Exit, r.Work, c.returned[i].list.Digest
-			if c.returned[i].byLot() {
-				entry.Nonce = r.Nonce
-			}
 			if why != nil {
 				entry = d.refuse(c, r.Attempt, why)
 			} else if len(r.States) > 0 {
@@ -79,12 +76,6 @@ func (d *Dispatcher) secureOutputs(ctx context.Context, c *contact) error {
 	go func() { stored <- store() }()
 	err := d.checkUploads(ctx, c)
 	return cmp.Or(err, <-stored)
-}
-
-// byLot reports whether the result is of a job in which a lot decides whether others check it. The nonces of other
-// results are of no use: the log stays as short as it was, and is read by nodes that know no nonces yet.
-func (r *returned) byLot() bool {
-	return r.known && r.task.spec.CheckOf(r.task.level).Bound > 0
 }
 
 // mostBeyond is by how much the work of a program can pass its limit, where that ends it: one call may count four for

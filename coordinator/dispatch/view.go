@@ -44,7 +44,7 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 	}
 	return schedule.JobFacts{
 		Project: j.Project, Owner: v.Project(j.Project).Owner, Class: v.Shares.ClassOf(j.Project), Burden: v.Shares.Burden(j.Project),
-		Running: j.State == state.JobRunning, Waiting: v.WaitingCount(id) > 0, Bound: v.Trust.HasBound(id), Inland: v.Trust.Inland(id),
+		Running: j.State == state.JobRunning && !v.Work.AwaitsUpgrade(id), Waiting: v.WaitingCount(id) > 0,
 		Stage: id, Count: st.Searched(), Cursor: st.Cursor, Open: v.StageOpen(id),
 		Replicate: int(spec.CheckOf(st.Level).Replicate), AnyClass: spec.AnyClass(st.Level), Pinned: v.Work.Pinned(id), Pool: v.Work.Pool(id),
 		Meter: needs.Meter, Stdin: needs.Stdin, Memory: needs.Memory - scratch, Scratch: scratch, App: needs.App, Cores: needs.Cores, Regions: spec.Regions, Private: spec.Private,
@@ -60,10 +60,7 @@ func (v View) HostAt(stage task.StageID, host task.HostID) (room int, standing v
 }
 
 // Waiting finds the first task of a stage, from a number on, that a host of some standing may have.
-func (v View) Waiting(stage task.StageID, from uint64, standing validation.Standing, host task.HostID) (uint64, bool) {
-	if standing == validation.Repeats {
-		return v.Work.Known(stage, from, host)
-	}
+func (v View) Waiting(stage task.StageID, from uint64, standing validation.Standing) (uint64, bool) {
 	return v.Work.Waiting(stage, from, standing)
 }
 
@@ -73,7 +70,7 @@ func (v View) Wanted(stage task.StageID, i uint64, h *schedule.Host) (int, sched
 	switch {
 	case !ok || t.State != state.TaskLive || t.Want == 0:
 		return 0, schedule.Fits
-	case v.Work.Taken(stage, i, h.ID, h.Voter(true)) || v.Trust.HasBound(stage) && v.Work.Near(stage, i, h.ID):
+	case v.Work.Taken(stage, i, h.ID, h.Voter(true)):
 		return int(t.Want), schedule.Taken
 	case v.isNative(stage) && !v.Work.Alike(stage, i, h.Class):
 		return int(t.Want), schedule.Unlike

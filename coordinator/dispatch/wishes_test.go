@@ -3,7 +3,6 @@ package dispatch
 import (
 	"context"
 	"log/slog"
-	"net/netip"
 	"reflect"
 	"testing"
 
@@ -50,7 +49,7 @@ func TestStatesAreAskedFor(t *testing.T) {
 		e := f.exchange(host, nil)
 		e.Payload = wire.Marshal(&protocol.Exchange{AllowAll: true, Facts: protocol.HostFacts{Cores: 4, Memory: 1 << 30}, Kept: kept})
 		r := new(protocol.ExchangeReply)
-		return r, d.Exchange(t.Context(), netip.Prefix{}, e, r)
+		return r, d.Exchange(t.Context(), e, r)
 	}
 	asked := func(host int) []protocol.State {
 		t.Helper()

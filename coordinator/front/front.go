@@ -63,8 +63,7 @@ type Source interface {
 // Certificate is an external certificate, ready to be served.
 type Certificate struct {
 	*tls.Certificate
-	CrossSigned *tls.Certificate // the same, with a second chain that ends in the cluster's authority, if the issuer is known
-	Pin         task.Digest      // the fingerprint that new clients need; zero if the certificate is publicly trusted
+	Pin task.Digest // the fingerprint that new clients need; zero if the certificate is publicly trusted
 }
 
 // Status is the condition of an external certificate. It is zero if the operator has asked for none.
@@ -120,18 +119,11 @@ func (f *Front) announced() *Certificate {
 
 // choose returns the certificate for one handshake.
 func (f *Front) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	// Older versions of Sheaf offer no protocols, and do not say whether they pin the cluster's fingerprint.
-	mayPin := len(hello.SupportedProtos) == 0
 	c := f.externalFor(cmp.Or(hello.ServerName, f.Address.Hostname()))
-	switch {
-	case c == nil, slices.Contains(hello.SupportedProtos, protocol.PinProtocol(f.Fingerprint())):
-		return f.own.Certificate(hello)
-	case !mayPin:
-		return c.Certificate, nil
-	case f.Now().After(c.Leaf.NotAfter):
+	if c == nil || slices.Contains(hello.SupportedProtos, protocol.PinProtocol(f.Fingerprint())) {
 		return f.own.Certificate(hello)
 	}
-	return c.CrossSigned, nil
+	return c.Certificate, nil
 }
 
 // Listener adds TLS to a port.

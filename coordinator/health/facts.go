@@ -17,7 +17,6 @@ type Facts struct {
 	Self, Leader task.NodeID
 	Nodes        []Node
 	TimeBehind   time.Duration // how far cluster time lags behind the clocks
-	Version      uint16        // of the cluster
 	Refused      Refusals      // by any node
 	Unconfirmed  bool          // the cluster was restored, and no admin has confirmed who has access
 }

@@ -54,7 +54,7 @@ func Assess(f Facts) protocol.Health {
 	a.storage()
 	a.data()
 	if f.Unconfirmed {
-		a.add(unconfirmed, "", "the cluster has been restored, and hands out no tasks until an operator confirms who has access",
+		a.add(unconfirmed, "", "the cluster has been restored, and hands out no tasks until its first admin confirms who has access",
 			"review its members and shares with 'sheaf operator access', then run 'sheaf operator access confirm'", protocol.AbilityResults)
 	}
 	for _, n := range f.Nodes {
@@ -261,8 +261,6 @@ func (a *assessment) clusterTime() {
 		return
 	case a.TimeBehind < 0:
 		side, remedy = "ahead of", "check the clocks. Cluster time never goes backwards, but runs 1/16 slower until it matches them"
-	case a.Version < 2:
-		remedy = "upgrade all coordinators, and it will catch up immediately"
 	}
 	a.add(wrongClock, "", fmt.Sprintf("cluster time is %s %s the coordinators' clocks, so dates are off by that much", quantity.DurationText(a.TimeBehind.Abs()), side), remedy)
 }

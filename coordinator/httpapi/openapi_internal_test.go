@@ -137,7 +137,7 @@ func (c *components) operation(o operation, path string) schema {
 		status: c.answer(o), "4XX": refusal, "default": refusal,
 	}}
 	if o.signed != "" {
-		out["description"] = o.signed + " See docs/build/protocol.md."
+		out["description"] = o.signed + " See docs/build/clients.md."
 	}
 	if o.body != "" {
 		out["requestBody"] = schema{"required": true, "content": schema{o.body: schema{}}}

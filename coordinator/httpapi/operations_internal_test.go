@@ -123,7 +123,7 @@ var operations = []operation{
 	{route: "PUT /v1/holds", summary: "Lists the files of a job that is being submitted, so that reclaiming space spares them; answered after 30 s", body: octets, signed: byAccount},
 	{route: "GET /v1/signin", summary: "A code that signs one browser in", answer: protocol.SignInView{}, signed: byAccount},
 	{route: "PUT /v1/outputs/{attempt}/{digest}", summary: "Uploads an output of an attempt", body: octets, signed: byUploader},
-	{route: "POST /v1/requests", summary: "A signed request of a host or an account, in a frame of its own (docs/build/protocol.md)", body: frames, answer: frames, signed: inFrame},
+	{route: "POST /v1/requests", summary: "A signed request of a host or an account, in a frame of its own (docs/build/clients.md)", body: frames, answer: frames, signed: inFrame},
 	{route: "GET /v1/disputes/{attempt}", summary: "The differing results at a task, for the referee that is to settle it", answer: protocol.TaskView{}, signed: byReferee},
 	{route: "GET /v1/docket", summary: "The levels that a referee should sample or rule on. It answers with the purposes Attend (29), Rule (30) and EndSample (31) of POST /v1/requests", answer: []protocol.Case{}, query: []string{"job", "project"}, signed: bySampler},
 	{route: "GET /v1/running", summary: "The running jobs of the account that signs the request, oldest first, up to 8,192", answer: []protocol.RunningJob{}, anyone: true},

@@ -80,7 +80,8 @@ func (s *Server) AdmitMembers(next http.Handler) http.Handler {
 
 func (s *Server) turnAway(w http.ResponseWriter, r *http.Request) (err error) {
 	if !wantsPage(r) {
-		s.Node.View(func(v *state.State) { err = requests.NotAdmitted(v) })
+		signer := s.Signer(r)
+		s.Node.View(func(v *state.State) { err = requests.NotAdmitted(v, signer) })
 		return err
 	}
 	http.Redirect(w, r, protocol.PathJoin, http.StatusSeeOther)

@@ -51,7 +51,7 @@ func (m *Monitor) assess() *verdict {
 	var boinc bool
 	m.members.node.View(func(s *state.State) {
 		f.Unconfirmed = s.Cluster().Unconfirmed
-		f.Version, boinc = s.Version(), s.Cluster().BoincApplication != nil && !s.Cluster().Policy.BoincOff
+		boinc = s.Cluster().BoincApplication != nil && !s.Cluster().Policy.BoincOff
 	})
 	seen := m.members.Seen()
 	var all []asked

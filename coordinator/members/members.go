@@ -74,7 +74,7 @@ type Config struct {
 	CheckBucket func(context.Context) error // nil if there is no bucket
 
 	Program string       // the version of this node's program
-	Newest  uint16       // the highest cluster version to raise to, for tests of older rules; 0 means state.Newest
+	Newest  uint16       // the cluster version to start at and raise to, for tests of upgrades; 0 means state.Newest
 	Front   *front.Front // what this node shows to clients; nil: they see none
 	Group   *Group       // its nodes may join without an operator's token; may be nil
 }

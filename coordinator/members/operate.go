@@ -206,60 +206,40 @@ func (m *Members) NotYet() error {
 // raiseEvery is how often a leader looks whether every member knows more than the cluster uses.
 const raiseEvery = time.Second
 
-// raiseVersion keeps the cluster at the newest version that it can have. It runs while this node leads.
+// raiseVersion raises the cluster to the newest version once all its members know that. It runs while this node leads.
 func (m *Members) raiseVersion(ctx context.Context) error {
-	return pace.Every(ctx, raiseEvery, func() error { return m.RaiseVersion(ctx) })
-}
-
-// RaiseVersion raises the cluster to the next version, if the programs of all its members know it.
-func (m *Members) RaiseVersion(ctx context.Context) error {
-	select {
-	case <-m.admitted: // only then does the state say what this node knows
-	case <-time.After(raiseEvery):
-	case <-ctx.Done():
-		return nil
-	}
-	for range state.Newest - 1 {
-		if err := m.raiseOneVersion(ctx); err != nil {
-			return err
+	newest := cmp.Or(m.cfg.Newest, state.Newest)
+	return pace.Every(ctx, raiseEvery, func() error {
+		if !m.mayRaise(newest) {
+			return nil
 		}
-	}
-	return nil
-}
-
-func (m *Members) raiseOneVersion(ctx context.Context) error {
-	next, due := m.nextVersion()
-	if !due {
-		return nil
-	}
-	r, err := m.node.Propose(ctx, &state.RaiseVersion{Version: next})
-	if err == nil && r.Answer.Error == nil {
-		m.log.Info("the cluster version was raised; coordinators that do not support it can no longer take part", "version", next)
-		if c := state.Greeting(next); c != nil {
-			_, err = m.node.Propose(ctx, c)
+		r, err := m.node.Propose(ctx, &state.RaiseVersion{Version: newest})
+		if err == nil && r.Answer.Error == nil {
+			m.log.Info("the cluster version was raised; coordinators that do not support it can no longer take part", "version", newest)
+			if c := state.Greeting(newest); c != nil {
+				_, err = m.node.Propose(ctx, c)
+			}
 		}
-	}
-	if errors.Is(err, consensus.ErrNotLeader) || errors.Is(err, consensus.ErrUnknown) || errors.Is(err, consensus.ErrOverloaded) {
-		return nil
-	}
-	return err
+		if errors.Is(err, consensus.ErrNotLeader) || errors.Is(err, consensus.ErrUnknown) || errors.Is(err, consensus.ErrOverloaded) {
+			return nil
+		}
+		return err
+	})
 }
 
-// nextVersion is the version after the cluster's, and whether every voter, and every member that clients are told of,
-// knows it.
-func (m *Members) nextVersion() (next uint16, due bool) {
+// mayRaise reports whether the cluster is below a version that every voter and every other member knows.
+func (m *Members) mayRaise(version uint16) (due bool) {
 	voters, err := m.node.Voters()
 	if err != nil {
-		return 0, false
+		return false
 	}
 	m.node.View(func(s *state.State) {
-		next = s.Version() + 1
-		due = next <= cmp.Or(m.cfg.Newest, state.Newest) && !s.Cluster().ID.IsZero()
-		s.Members.All(func(p *state.Member) { due = due && p.Knows() >= next })
+		due = s.Version() < version && !s.Cluster().ID.IsZero()
+		s.Members.All(func(p *state.Member) { due = due && p.Knows() >= version })
 		for name := range voters {
 			p, ok := s.Members.Get(name)
-			due = due && ok && p.Knows() >= next
+			due = due && ok && p.Knows() >= version
 		}
 	})
-	return next, due
+	return due
 }

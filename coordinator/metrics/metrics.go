@@ -1,29 +1,21 @@
 // Package metrics counts what a coordinator does, and writes the counts in Prometheus' text format.
 //
-// Counters and histograms are atomic integers: counting takes nanoseconds, allocates nothing and never waits. There is
-// no registry: whoever owns a counter keeps it in a struct, and one function writes all of them when they are asked
-// for. Labels are written, never stored, so a metric has as many series as that function writes, whatever strangers
-// send.
+// A counter is an atomic.Uint64, and a histogram is a few of them: counting takes nanoseconds, allocates nothing and
+// never waits. There is no registry: whoever owns a counter keeps it in a struct, and one function writes all of them
+// when they are asked for. Labels are written, never stored, so a metric has as many series as that function writes,
+// whatever strangers send.
 //
 // It starts no goroutine and imports nothing but the standard library.
 package metrics
 
 import (
 	"bytes"
-	"strconv"
+	"fmt"
+	"math"
 	"strings"
 	"sync/atomic"
 	"time"
 )
-
-// Counter counts up. Its zero value is ready.
-type Counter struct{ n atomic.Uint64 }
-
-// Add counts n more.
-func (c *Counter) Add(n uint64) { c.n.Add(n) }
-
-// Value is the count.
-func (c *Counter) Value() uint64 { return c.n.Load() }
 
 // buckets is how many bounds a histogram of durations has: 0.1 ms, then each twice the one before, up to 26 s.
 const buckets = 19
@@ -39,9 +31,9 @@ type Durations struct {
 
 // Observe counts one duration.
 func (d *Durations) Observe(took time.Duration) {
-	k, bound := 0, firstBound
-	for k < buckets && took > bound {
-		k, bound = k+1, 2*bound
+	k := 0
+	for k < buckets && took > firstBound<<k {
+		k++
 	}
 	d.counts[k].Add(1)
 	d.nanos.Add(uint64(max(0, took)))
@@ -65,37 +57,38 @@ func (w *Writer) Bytes() []byte { return w.b.Bytes() }
 // Counter writes one series of a counter. labels are names and values in turn.
 func (w *Writer) Counter(name, help string, value float64, labels ...string) {
 	w.head(name, help, "counter")
-	w.line(name, value, labels)
+	w.line(name, value, labels...)
 }
 
 // Gauge writes one series of a value that goes up and down.
 func (w *Writer) Gauge(name, help string, value float64, labels ...string) {
 	w.head(name, help, "gauge")
-	w.line(name, value, labels)
+	w.line(name, value, labels...)
 }
 
 // Flag writes a gauge that is 1 or 0.
-func (w *Writer) Flag(name, help string, on bool, labels ...string) {
+func (w *Writer) Flag(name, help string, on bool) {
 	v := 0.0
 	if on {
 		v = 1
 	}
-	w.Gauge(name, help, v, labels...)
+	w.Gauge(name, help, v)
 }
 
 // Durations writes a histogram, in seconds.
-func (w *Writer) Durations(name, help string, d *Durations, labels ...string) {
+func (w *Writer) Durations(name, help string, d *Durations) {
 	w.head(name, help, "histogram")
-	total, bound := uint64(0), firstBound
-	for k := range buckets {
+	total := uint64(0)
+	for k := range d.counts {
+		bound := math.Inf(1)
+		if k < buckets {
+			bound = float64(firstBound<<k) / 1e9
+		}
 		total += d.counts[k].Load()
-		w.line(name+"_bucket", float64(total), append(labels[:len(labels):len(labels)], "le", number(float64(bound)/1e9)))
-		bound *= 2
+		w.line(name+"_bucket", float64(total), "le", fmt.Sprint(bound))
 	}
-	total += d.counts[buckets].Load()
-	w.line(name+"_bucket", float64(total), append(labels[:len(labels):len(labels)], "le", "+Inf"))
-	w.line(name+"_sum", float64(d.nanos.Load())/1e9, labels)
-	w.line(name+"_count", float64(total), labels)
+	w.line(name+"_sum", float64(d.nanos.Load())/1e9)
+	w.line(name+"_count", float64(total))
 }
 
 // head writes what a metric is, once.
@@ -107,7 +100,7 @@ func (w *Writer) head(name, help, kind string) {
 	w.b.WriteString("# HELP " + name + " " + strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(help) + "\n# TYPE " + name + " " + kind + "\n")
 }
 
-func (w *Writer) line(name string, value float64, labels []string) {
+func (w *Writer) line(name string, value float64, labels ...string) {
 	w.b.WriteString(name)
 	for i := 0; i+1 < len(labels); i += 2 {
 		separator := ","
@@ -119,7 +112,5 @@ func (w *Writer) line(name string, value float64, labels []string) {
 	if len(labels) > 1 {
 		w.b.WriteByte('}')
 	}
-	w.b.WriteString(" " + number(value) + "\n")
+	fmt.Fprintf(&w.b, " %g\n", value)
 }
-
-func number(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) }

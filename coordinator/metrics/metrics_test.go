@@ -38,18 +38,18 @@ func TestDurations(t *testing.T) {
 		d.Observe(took)
 	}
 	var w metrics.Writer
-	w.Durations("d_seconds", "Durations.", &d, "k", "v")
+	w.Durations("d_seconds", "Durations.", &d)
 	got := string(w.Bytes())
 	for _, line := range []string{
 		"# TYPE d_seconds histogram\n",
-		`d_seconds_bucket{k="v",le="0.0001"} 3` + "\n",
-		`d_seconds_bucket{k="v",le="0.0002"} 4` + "\n",
-		`d_seconds_bucket{k="v",le="0.0016"} 5` + "\n",
-		`d_seconds_bucket{k="v",le="1.6384"} 5` + "\n",
-		`d_seconds_bucket{k="v",le="26.2144"} 5` + "\n",
-		`d_seconds_bucket{k="v",le="+Inf"} 6` + "\n",
-		`d_seconds_sum{k="v"} 3600.001201` + "\n",
-		`d_seconds_count{k="v"} 6` + "\n",
+		`d_seconds_bucket{le="0.0001"} 3` + "\n",
+		`d_seconds_bucket{le="0.0002"} 4` + "\n",
+		`d_seconds_bucket{le="0.0016"} 5` + "\n",
+		`d_seconds_bucket{le="1.6384"} 5` + "\n",
+		`d_seconds_bucket{le="26.2144"} 5` + "\n",
+		`d_seconds_bucket{le="+Inf"} 6` + "\n",
+		`d_seconds_sum 3600.001201` + "\n",
+		`d_seconds_count 6` + "\n",
 	} {
 		if !strings.Contains(got, line) {
 			t.Errorf("no line %q in\n%s", line, got)

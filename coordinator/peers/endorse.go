@@ -20,7 +20,7 @@ func (a *Authority) Endorse(next *Authority) (Endorsement, error) {
 	signed, err := issue(&x509.Certificate{
 		SerialNumber: new(big.Int).SetBytes(next.fingerprint[:16]), Subject: c.Subject, SubjectKeyId: c.SubjectKeyId,
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: c.KeyUsage, NotBefore: c.NotBefore, NotAfter: c.NotAfter,
-		MaxPathLen: 1, // for CrossSign
+		MaxPathLenZero: true,
 	}, a.certificate, next.key, a.key)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@
 package private
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,6 +50,7 @@ type Files struct {
 	tasks    TaskMaker
 	indexed  lru.Cache[task.JobID, map[task.Digest]bool] // the files that each job's index leads to
 	found    lru.Cache[task.Digest, task.JobID]          // where each file was last found, since it is read in many parts
+	made     lru.Cache[attempted, task.Task]
 	searches *semaphore.Weighted
 	public   *semaphore.Weighted // searches for strangers, which must not keep accounts waiting
 }
@@ -58,6 +60,7 @@ const (
 	searchWait  = 5 * time.Second
 	maxIndexed  = 1 << 20 // digests in the cache
 	maxFound    = 1 << 16
+	maxMade     = 1 << 17  // tasks and their inputs
 	maxPage     = 64 << 20 // bytes of an index's list, or of a page
 )
 
@@ -65,6 +68,7 @@ const (
 func New(node Node, outputs Outputs, tasks TaskMaker) *Files {
 	f := &Files{node: node, store: outputs, tasks: tasks, searches: semaphore.NewWeighted(maxSearches), public: semaphore.NewWeighted(1)}
 	f.indexed.Capacity, f.found.Capacity = maxIndexed, maxFound
+	f.made.Capacity = maxMade
 	return f
 }
 
@@ -192,34 +196,56 @@ func (f *Files) addNamed(ctx context.Context, spec *task.JobSpec, page task.Dige
 	return err
 }
 
+// attempted names the task of an open attempt.
+type attempted struct {
+	job   task.JobID
+	level uint8
+	index task.Digest
+	i     uint64
+}
+
 // Needs reports whether an open attempt of a host reads the bytes from ≤ i < to of a file.
-func (f *Files) Needs(ctx context.Context, host task.Key, digest task.Digest, from, to int64) (bool, error) {
-	var makers []func() (task.Task, error)
-	whole := false
+func (f *Files) Needs(ctx context.Context, host task.Key, digest task.Digest, from, to int64) (_ bool, unknown error) {
+	open := map[attempted]*task.JobSpec{}
 	f.node.View(func(v *state.State) {
 		id, _, ok := v.HostByKey(host)
 		if !ok {
 			return
 		}
 		v.OpenOf(id, func(_ task.AttemptID, a *state.Attempt) {
-			st, i := *v.Stage(a.Stage), uint64(a.Index)
+			st := v.Stage(a.Stage)
 			j, spec := v.Job(st.Job)
-			if job := j.ID; !spec.IsPublicFile(digest) {
-				makers = append(makers, func() (task.Task, error) { return f.tasks.Of(ctx, job, spec, st.Level, st.Index, i) })
-				whole = whole || spec.Image != nil && slices.ContainsFunc(spec.Image.Layers, func(l task.Input) bool { return l.Blob == digest })
+			if !spec.IsPublicFile(digest) {
+				open[attempted{j.ID, st.Level, st.Index, uint64(a.Index)}] = spec
 			}
 		})
 	})
-	for i := 0; i < len(makers) && !whole; i++ {
-		t, err := makers[i]()
-		if err != nil {
-			return false, err
-		}
-		whole = t.Program == digest || slices.ContainsFunc(t.Inputs, func(in task.InputRange) bool {
+	for a, spec := range open {
+		t, err := f.taskOf(ctx, a, spec)
+		unknown = cmp.Or(unknown, err) // another job's task may still need the file
+		isLayer := spec.Image != nil && slices.ContainsFunc(spec.Image.Layers, func(l task.Input) bool { return l.Blob == digest })
+		isInput := slices.ContainsFunc(t.Inputs, func(in task.InputRange) bool {
 			return in.Pieces == digest || in.Blob == digest && (in.Digest == digest || in.Offset <= from && to <= in.Offset+in.Length)
 		})
+		if isLayer || isInput || err == nil && t.Program == digest {
+			return true, nil
+		}
 	}
-	return whole, nil
+	return false, unknown
+}
+
+// taskOf returns a task's program and inputs. They are cached, because making a task can mean hashing a whole page.
+func (f *Files) taskOf(ctx context.Context, a attempted, spec *task.JobSpec) (task.Task, error) {
+	if t, ok := f.made.Get(a); ok {
+		return t, nil
+	}
+	t, err := f.tasks.Of(ctx, a.job, spec, a.level, a.index, a.i)
+	if err != nil {
+		return task.Task{}, err
+	}
+	t = task.Task{Program: t.Program, Inputs: t.Inputs}
+	f.made.Put(a, t, 1+len(t.Inputs))
+	return t, nil
 }
 
 // Of returns the private files that an account may put into a job. All others are missing from it.

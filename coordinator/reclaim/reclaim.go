@@ -91,7 +91,7 @@ func (c *Reclaimer) Everywhere(ctx context.Context, id uint64) []protocol.Reclai
 			if node == c.Name {
 				views[i] = c.start(id)
 			} else if err := c.call(ctx, node, fmt.Sprint(pathStart, id), &views[i]); err != nil {
-				views[i].Failed = "it is down or needs an upgrade; see 'sheaf operator members'"
+				views[i].Failed = "it is down; see 'sheaf operator members'"
 			}
 			views[i].Node = node
 		})

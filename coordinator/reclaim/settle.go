@@ -72,7 +72,7 @@ func (c *Reclaimer) gather(ctx context.Context, everyone bool) claims {
 	for _, node := range c.members() {
 		var more claims
 		if node != c.Name && c.call(ctx, node, pathClaims, &more) != nil && everyone {
-			more.Veto = fmt.Sprintf("%s may still need files in the bucket; start, upgrade or remove it", node)
+			more.Veto = fmt.Sprintf("%s may still need files in the bucket; start or remove it", node)
 		}
 		maps.Copy(all.Pending, more.Pending)
 		all = claims{all.Pending, max(all.Index, more.Index), all.Leader || more.Leader, cmp.Or(all.Veto, more.Veto)}

@@ -111,7 +111,7 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		return prepared(e, c.submitChain)
 	case protocol.PurposeAttend:
 		return prepared(e, func(p *protocol.Attend) (state.Command, error) {
-			return &state.Attend{Request: c.q, Attend: *p}, errors.Join(CheckText("project", p.Scope.Project, 64), c.raiseVersion())
+			return &state.Attend{Request: c.q, Attend: *p}, CheckText("project", p.Scope.Project, 64)
 		})
 	case protocol.PurposeRule:
 		return prepared(e, c.rule)
@@ -121,10 +121,6 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 		})
 	case protocol.PurposeCancel:
 		return prepared(e, c.cancel)
-	case protocol.PurposeSetOperator, protocol.PurposeReplaceOperator, protocol.PurposeChangePublishers, protocol.PurposeBan,
-		protocol.PurposeSetMinClient, protocol.PurposeServeBOINC, protocol.PurposeForget, protocol.PurposeGiveNotice,
-		protocol.PurposeShare, protocol.PurposeSetAccess, protocol.PurposeJoin:
-		return c.prepareVersioned(e)
 	case protocol.PurposeSetPublishers:
 		return prepared(e, func(p *protocol.SetPublishers) (state.Command, error) {
 			return &state.SetPublishers{Request: c.q, Anyone: p.Anyone, Listed: p.Listed}, checkListed(p.Listed)
@@ -136,14 +132,11 @@ func (c *checker) prepare(e *protocol.Envelope) (state.Command, error) {
 			return &state.Vouch{Request: c.q, Account: p.Account}, nil
 		})
 	}
-	return c.prepareInAddon(e)
+	return c.prepareAdministration(e)
 }
 
-// prepareVersioned prepares the commands that need cluster version 2 or later.
-func (c *checker) prepareVersioned(e *protocol.Envelope) (state.Command, error) {
-	if err := c.raiseVersion(); err != nil {
-		return nil, err
-	}
+// prepareAdministration prepares the commands that manage operators, access and retention.
+func (c *checker) prepareAdministration(e *protocol.Envelope) (state.Command, error) {
 	switch e.Purpose {
 	case protocol.PurposeSetOperator:
 		return prepared(e, func(p *protocol.Operator) (state.Command, error) {
@@ -178,10 +171,12 @@ func (c *checker) prepareVersioned(e *protocol.Envelope) (state.Command, error) 
 		return prepared(e, func(p *protocol.Ban) (state.Command, error) {
 			return &state.SetBan{Request: c.q, Ban: *p}, checkReason(p.Reason)
 		})
+	case protocol.PurposeChangePublishers:
+		return prepared(e, func(p *protocol.ChangePublishers) (state.Command, error) {
+			return &state.ChangePublishers{Request: c.q, Add: p.Add, Remove: p.Remove}, errors.Join(checkListed(p.Add), checkListed(p.Remove))
+		})
 	}
-	return prepared(e, func(p *protocol.ChangePublishers) (state.Command, error) {
-		return &state.ChangePublishers{Request: c.q, Add: p.Add, Remove: p.Remove}, errors.Join(checkListed(p.Add), checkListed(p.Remove))
-	})
+	return c.prepareInAddon(e)
 }
 
 // prepared decodes the payload of a request and passes it to prepare.
@@ -192,10 +187,6 @@ func prepared[T any](e *protocol.Envelope, prepare func(*T) (state.Command, erro
 	}
 	return prepare(p)
 }
-
-// raiseVersion raises the cluster's version now if all members support that. The leader would do it shortly, but
-// scripts send requests within a new cluster's first second.
-func (c *checker) raiseVersion() error { return c.Members.RaiseVersion(c.ctx) }
 
 func (c *checker) join(p *protocol.Join) (state.Command, error) {
 	join, now := &state.Join{Request: c.q, Code: task.Sum([]byte(p.Code)), Name: p.Name}, c.Node.Now()
@@ -215,7 +206,7 @@ func (c *checker) enrol(p *protocol.Enrol) (state.Command, error) {
 	err := errors.Join(CheckText("account name", p.AccountName, 64), CheckText("host name", p.HostName, 64), p.Facts.Check())
 	c.Node.View(func(v *state.State) {
 		if !v.Registry.Admits(p.Account) {
-			err = NotAdmitted(v)
+			err = NotAdmitted(v, c.q.Key)
 		}
 	})
 	if p.Referee != "" {

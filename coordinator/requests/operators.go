@@ -48,11 +48,7 @@ func (c *checker) serveBOINC(p *protocol.BOINCApplication) (state.Command, error
 }
 
 func (c *checker) cancel(p *protocol.Cancel) (state.Command, error) {
-	command := &state.CancelJob{Request: c.q, Job: p.Job, Reason: p.Reason}
-	if err := checkReason(p.Reason); err != nil || p.Reason == "" {
-		return command, err
-	}
-	return command, c.raiseVersion()
+	return &state.CancelJob{Request: c.q, Job: p.Job, Reason: p.Reason}, checkReason(p.Reason)
 }
 
 func (c *checker) giveNotice(p *protocol.GiveNotice) (state.Command, error) {
@@ -65,6 +61,7 @@ func (c *checker) giveNotice(p *protocol.GiveNotice) (state.Command, error) {
 // replaceOperator accepts the request only if a coordinator's own key has signed it recently.
 func (c *checker) replaceOperator(p *protocol.ReplaceOperator) (state.Command, error) {
 	command, fingerprint := &state.ReplaceOperator{Request: c.q, Lost: p.Lost}, task.Sum(p.NodeKey)
+	hasMembers := false
 	c.Node.View(func(v *state.State) {
 		for _, o := range v.Cluster().AllOperators() {
 			if o.Name == p.Name || o.Key.String() == p.Name {
@@ -72,12 +69,15 @@ func (c *checker) replaceOperator(p *protocol.ReplaceOperator) (state.Command, e
 			}
 		}
 		v.Members.All(func(m *state.Member) {
+			hasMembers = true
 			if m.Key == fingerprint {
 				command.Node = m.Node
 			}
 		})
 	})
 	switch now := c.Node.Now(); {
+	case !hasMembers: // a new cluster answers a moment before it has recorded its first node
+		return nil, protocol.Refuse(protocol.CodeNoLeader, "the cluster is still starting")
 	case command.Node == "":
 		return nil, protocol.Refuse(protocol.CodeNotAllowed, "no coordinator in this cluster has that key; use the data directory of a current member")
 	case p.At < now-protocol.ReadWindow || p.At > now+protocol.ReadWindow || !p.Verify(c.Cluster, c.q.Key):

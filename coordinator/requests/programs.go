@@ -38,10 +38,7 @@ func (c *checker) publish(p *protocol.Publish) (state.Command, error) {
 		return nil, err
 	}
 	command := &state.Publish{Request: c.q, Project: p.Project, App: p.App, Program: p.Program, Meter: p.Meter, Size: uint64(size), Signature: p.Signature, Image: task.IsImage(p.Meter), Private: p.Private}
-	if command.Image || p.Private || wasm.Large(p.Meter) {
-		err = c.raiseVersion()
-	}
-	return command, err
+	return command, nil
 }
 
 // programs caches which programs have passed the check. Checking 32 MB takes a second of CPU time, and many jobs use

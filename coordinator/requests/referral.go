@@ -25,5 +25,5 @@ func (c *checker) lender(referral []byte) (*state.Referral, error) {
 	if !slices.ContainsFunc(list.Partners, func(p protocol.Partner) bool { return p.Cluster.Key == key }) {
 		return nil, protocol.Refuse(protocol.CodeInvalid, "the referral does not list this cluster's key, %s; ask the lender's operator to add this cluster as a partner", key)
 	}
-	return &state.Referral{Key: list.Cluster.Key, Name: list.Cluster.Name}, c.raiseVersion()
+	return &state.Referral{Key: list.Cluster.Key, Name: list.Cluster.Name}, nil
 }

@@ -41,7 +41,6 @@ type Node interface {
 type Members interface {
 	CheckRemoval(ctx context.Context, node task.NodeID) error // fails if the cluster needs the member
 	Changed()                                                 // tells the leader that a removal was logged
-	RaiseVersion(ctx context.Context) error                   // raises the cluster's version if all members support a newer one
 	CheckTransfer(ctx context.Context, to task.NodeID) error  // fails if the member cannot lead
 	Transfer(to task.NodeID) error                            // hands leadership over, to any member if to is ""
 }
@@ -183,9 +182,15 @@ func (s *Server) OnBehalf(r *http.Request, account task.Key, purpose protocol.Pu
 	return reply.Done, nil
 }
 
+// errConfirmLater keeps clients and referees running, with their results, until a restore is confirmed.
+var errConfirmLater = answer.Later(5000, "%v", views.ErrUnconfirmed)
+
 // NotAdmitted returns the refusal for an account, or a host, that may not use the cluster.
-func NotAdmitted(v *state.State) error {
-	if v.Cluster().Unconfirmed {
+func NotAdmitted(v *state.State, key task.Key) error {
+	switch c := v.Cluster(); {
+	case c.Unconfirmed && c.IsReferee(key):
+		return errConfirmLater
+	case c.Unconfirmed:
 		return views.ErrUnconfirmed
 	}
 	return protocol.Refuse(protocol.CodeNotAllowed, "this cluster is for members only, and this account is not one, or no longer; ask its operator for an invitation, and use that link as the cluster's address")
@@ -196,9 +201,9 @@ func (s *Server) admit(e *protocol.Envelope) (err error) {
 	s.Node.View(func(v *state.State) {
 		switch p := e.Purpose; {
 		case v.Cluster().Unconfirmed && (p == protocol.PurposeExchange || p == protocol.PurposeEnrol):
-			err = answer.Later(5000, "%v", views.ErrUnconfirmed) // so that clients keep running, and keep their results
+			err = errConfirmLater
 		case p != protocol.PurposeEnrol && p != protocol.PurposeJoin && p != protocol.PurposeReplaceOperator && !v.Registry.Admits(e.Key):
-			err = NotAdmitted(v)
+			err = NotAdmitted(v, e.Key)
 		}
 	})
 	return err
@@ -212,7 +217,7 @@ func (s *Server) carryOut(r *http.Request, e *protocol.Envelope) (reply *protoco
 	case err != nil:
 	case e.Purpose == protocol.PurposeExchange:
 		x, began := s.replies.get(), time.Now()
-		err = s.Dispatch.Exchange(r.Context(), s.Forward.Network(r), e, x)
+		err = s.Dispatch.Exchange(r.Context(), e, x)
 		if err == nil {
 			reply.Exchange = x
 		}

@@ -89,9 +89,6 @@ func (c *checker) admit(project string, specs ...*task.JobSpec) error {
 	if refused != nil { // before anything large is read for an unauthorized sender
 		return refused
 	}
-	if err := c.raiseVersion(); err != nil { // a job keeps the rules of the version that it was submitted under
-		return err
-	}
 	if slices.ContainsFunc(specs, func(s *task.JobSpec) bool { return s.Private != nil && s.Private.Salt.IsZero() }) {
 		return protocol.Refuse(protocol.CodeInvalid, "private: the job needs a random salt")
 	}
@@ -119,10 +116,7 @@ func (c *checker) admit(project string, specs ...*task.JobSpec) error {
 		}
 	}
 	slices.SortFunc(job.named, func(a, b task.Digest) int { return bytes.Compare(a[:], b[:]) })
-	if err := c.keep(slices.Compact(job.named)...); err != nil {
-		return err
-	}
-	return c.raiseVersion() // a job keeps the rules of the version under which it was submitted
+	return c.keep(slices.Compact(job.named)...)
 }
 
 // submission checks the jobs of one request in turn, and collects the blobs that they refer to.
@@ -299,32 +293,12 @@ func (j *submission) checkTable() error {
 		if err := j.spec.CheckPage(k, b); err != nil {
 			return protocol.Refuse(protocol.CodeInvalid, "split.table: %v", err)
 		}
-		if err := j.checkJoiners(b); err != nil {
-			return err
-		}
 		pages, contents = append(pages, task.Sum(b)), append(contents, b)
 	}
 	if task.Sum(task.EncodeIndex(pages)) != j.spec.Split.Index() {
 		return protocol.Refuse(protocol.CodeInvalid, "split.table: its index lists more than the expected %d pages", len(pages))
 	}
 	return j.checkCells(contents)
-}
-
-// checkJoiners rejects a page of a table from which an older member could not create tasks.
-func (c *checker) checkJoiners(page []byte) (err error) {
-	const since = 3
-	if !bytes.ContainsAny(page, task.Joiners) {
-		return nil
-	}
-	if err := c.raiseVersion(); err != nil {
-		return err
-	}
-	c.Node.View(func(v *state.State) {
-		if v.Version() < since {
-			err = protocol.Refuse(protocol.CodeInvalid, "split.table: a value contains a zero-width joiner or non-joiner, which needs cluster version %d; remove it, or ask the operator to upgrade all coordinators", since)
-		}
-	})
-	return err
 }
 
 // openIndex returns a function that reads the pages of the split's index.

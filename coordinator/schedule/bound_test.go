@@ -16,7 +16,7 @@ type counted struct {
 	looks int
 }
 
-func (c *counted) Waiting(stage task.StageID, from uint64, _ validation.Standing, _ task.HostID) (uint64, bool) {
+func (c *counted) Waiting(stage task.StageID, from uint64, _ validation.Standing) (uint64, bool) {
 	c.looks++
 	j := c.jobs[stage-1] // job n has stage n here
 	for i := from; i < uint64(len(j.want)); i++ {

@@ -83,7 +83,7 @@ func (c *crowd) of(stage task.StageID) *crowdJob {
 	return c.jobs[slices.IndexFunc(c.jobs, func(j *crowdJob) bool { return j.Stage == stage })]
 }
 
-func (c *crowd) Waiting(stage task.StageID, from uint64, _ validation.Standing, _ task.HostID) (uint64, bool) {
+func (c *crowd) Waiting(stage task.StageID, from uint64, _ validation.Standing) (uint64, bool) {
 	j := c.of(stage)
 	for i := from; i < uint64(len(j.want)); i++ {
 		if j.want[i] > 0 {

@@ -111,9 +111,6 @@ func (o *Overlay) groupOf(p *project, f *JobFacts) *group {
 	if task.PlatformOf(f.Meter).Native() {
 		k.meter, k.quorum, k.any = f.Meter, uint8(task.Check{Replicate: uint8(f.Replicate)}.Quorum()), f.AnyClass
 		k.disk, k.pinned, k.pool, k.sites = roundUp(f.Disk), f.Pinned, f.Pool, f.Sites
-		if f.Bound { // any result may need a spot check
-			k.quorum = max(k.quorum, 2)
-		}
 	}
 	for _, g := range p.groups {
 		if g.kind == k {

@@ -38,8 +38,6 @@ func (c *contact) pickFrom(j *job) (Pick, task.Reason) {
 		return Pick{}, task.ReasonBarred
 	case validation.Unfit:
 		return Pick{}, task.ReasonEngine
-	case validation.Repeats:
-		return c.pickKnown(j)
 	}
 	if i, ok := c.pickWaiting(j); ok {
 		return Pick{j.Stage, i}, task.ReasonNone
@@ -68,19 +66,6 @@ func (c *contact) pickFrom(j *job) (Pick, task.Reason) {
 	return Pick{}, task.ReasonInFlight
 }
 
-// pickKnown finds a task whose result is known, for a host that is on trial. It cannot tell that from any other.
-func (c *contact) pickKnown(j *job) (Pick, task.Reason) {
-	t := &j.visit
-	for range 2 {
-		if i, ok := c.view.Waiting(j.Stage, t.look, t.standing, c.host.ID); ok && len(j.picked.of(i).voters) == 0 {
-			t.look = i + 1
-			return Pick{j.Stage, i}, task.ReasonNone
-		}
-		t.look = 0
-	}
-	return Pick{}, task.ReasonTrial
-}
-
 // pickWaiting finds a waiting task for the host. It starts at a random place, so that the tasks which this account has
 // already computed do not stand in the way each time, and so that nobody chooses whose results his are compared with.
 // The next pick of the same contact goes on where the last one ended.
@@ -93,7 +78,7 @@ func (c *contact) pickWaiting(j *job) (uint64, bool) {
 		t.begun, t.start = true, t.look
 	}
 	for range maxScan {
-		i, ok := c.view.Waiting(j.Stage, t.look, t.standing, c.host.ID)
+		i, ok := c.view.Waiting(j.Stage, t.look, t.standing)
 		if !ok || t.past && i >= t.start {
 			if t.past {
 				t.done = true
@@ -160,7 +145,7 @@ func (c *contact) at(j *job, i uint64) (wants int, taken bool) {
 	case fit == Unlike, c.unlike(j, i, given):
 		j.visit.unlike = true
 		return wants, true
-	case c.abroad && (j.Replicate > 1 || j.Bound) && c.leavesAbroad(j, i, given):
+	case c.abroad && j.Replicate > 1 && c.leavesAbroad(j, i, given):
 		j.visit.inland = true
 		return wants, true
 	}
@@ -229,10 +214,12 @@ func (c *contact) groupsOf(p *protocol.Preference, all bool) (preferred []*group
 
 // How long a task is left for hosts of other countries, in milliseconds.
 const (
-	leftIdle   = 5_000   // where the host finds nothing else in the job
-	leftBusy   = 60_000  // where it does
-	leftInland = 600_000 // where half of the job's audits were decided within a country
+	leftIdle = 5_000  // where the host finds nothing else in the job
+	leftBusy = 60_000 // where it does
 )
+
+// remembered is for how many milliseconds a country counts as present, and a task as left to it.
+const remembered = 600_000
 
 // maxLeft bounds the tasks of a job that are left so.
 const maxLeft = 4096
@@ -246,15 +233,14 @@ type lands [2]struct {
 	at      task.Millis // 0: there was none
 }
 
-// meet notes a host of a country, and reports whether one of another was there within the longest time that a task is
-// left.
+// meet notes a host of a country, and reports whether one of another was there lately.
 func (l *lands) meet(country task.Region, now task.Millis) bool {
 	if l[0].country != country || l[0].at == 0 {
 		l[0], l[1] = l[1], l[0]
 		l[0].country = country
 	}
 	l[0].at = max(now, 1)
-	return l[1].at != 0 && now-l[1].at < leftInland
+	return l[1].at != 0 && now-l[1].at < remembered
 }
 
 // leavesAbroad reports whether the host leaves a task to hosts of other countries: all who have it, or were given it,
@@ -276,16 +262,13 @@ func (c *contact) leavesAbroad(j *job, i uint64, given *picked) bool {
 		return false
 	}
 	wait := task.Millis(leftIdle)
-	switch {
-	case j.Bound && j.Inland:
-		wait = leftInland
-	case j.next() < j.Count:
+	if j.next() < j.Count {
 		wait = leftBusy
 	}
 	since, ok := j.left[i]
 	if !ok {
 		if len(j.left) >= maxLeft {
-			maps.DeleteFunc(j.left, func(_ uint64, since task.Millis) bool { return c.host.Now-since >= leftInland })
+			maps.DeleteFunc(j.left, func(_ uint64, since task.Millis) bool { return c.host.Now-since >= remembered })
 		}
 		if len(j.left) >= maxLeft {
 			return false

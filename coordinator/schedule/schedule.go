@@ -395,7 +395,7 @@ func (c *contact) waits(q int) bool {
 // reasonRanks lists the reasons, from the least informative to the most.
 var reasonRanks = []task.Reason{
 	task.ReasonNone, task.ReasonNoJobs, task.ReasonInFlight, task.ReasonHostFull, task.ReasonOverloaded, task.ReasonFaster, task.ReasonPower,
-	task.ReasonLent, task.ReasonGaveBack, task.ReasonTrial, task.ReasonFailing, task.ReasonEngine, task.ReasonBrowser, task.ReasonRegion, task.ReasonPlatform, task.ReasonClass,
+	task.ReasonLent, task.ReasonGaveBack, task.ReasonFailing, task.ReasonEngine, task.ReasonBrowser, task.ReasonRegion, task.ReasonPlatform, task.ReasonClass,
 	task.ReasonNative, task.ReasonImage, task.ReasonOutdated, task.ReasonTime, task.ReasonCores, task.ReasonMemory, task.ReasonNotAllowed, task.ReasonAllGiven, task.ReasonBarred,
 }
 

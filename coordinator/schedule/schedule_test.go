@@ -40,13 +40,13 @@ func (v *table) ProjectByName(name string) (task.ProjectID, bool) {
 func (v *table) JobFacts(n task.JobNumber) schedule.JobFacts {
 	j := v.jobs[n-1]
 	j.Running, j.Stage, j.Cursor = true, task.StageID(n), uint64(len(v.want[task.StageID(n)]))
-	_, j.Waiting = v.Waiting(j.Stage, 0, validation.Checks, 0)
+	_, j.Waiting = v.Waiting(j.Stage, 0, validation.Checks)
 	return j
 }
 
 func (v *table) Fleet() schedule.Fleet { return schedule.Fleet{Floors: v.floors, Power: v.power} }
 
-func (v *table) Waiting(s task.StageID, from uint64, _ validation.Standing, _ task.HostID) (uint64, bool) {
+func (v *table) Waiting(s task.StageID, from uint64, _ validation.Standing) (uint64, bool) {
 	for i := from; i < uint64(len(v.want[s])); i++ {
 		if v.want[s][i] > 0 {
 			return i, true

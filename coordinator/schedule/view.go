@@ -27,8 +27,8 @@ type View interface {
 	// may do there.
 	HostAt(stage task.StageID, host task.HostID) (room int, standing validation.Standing)
 	// Waiting finds the first task of a stage, from a number on, that was touched before and that a host of some
-	// standing may have. For one on trial it is a task whose result is known.
-	Waiting(stage task.StageID, from uint64, standing validation.Standing, host task.HostID) (uint64, bool)
+	// standing may have.
+	Waiting(stage task.StageID, from uint64, standing validation.Standing) (uint64, bool)
 	// Disputed are the tasks that wait for a referee, as far as a host is the one.
 	Disputed(host task.HostID) iter.Seq2[task.JobNumber, Pick]
 	// Wanted is how many further attempts a touched task wants, and whether one may be the host's.
@@ -54,7 +54,7 @@ type Fit uint8
 // How a host fits.
 const (
 	Fits   Fit = iota
-	Taken      // an attempt of its account, or of its network, counts there
+	Taken      // an attempt of its account counts there
 	Unlike     // its results cannot be compared with those of the others' machines
 	Left       // others have lost it lately, and it is left to hosts of a better Rank
 )
@@ -75,8 +75,6 @@ type JobFacts struct {
 	Project   task.ProjectID
 	Running   bool
 	Waiting   bool   // touched tasks want further attempts
-	Bound     bool   // not every host may do everything (View.HostAt)
-	Inland    bool   // many audits were decided within one country each: the next one had better not be
 	Meter     uint16 // of the stage's program: what it runs on
 	Stdin     bool   // its tasks have a standard input
 	Setup     bool   // its tasks have a task.Setup

@@ -9,9 +9,9 @@ import (
 )
 
 // ErrUnconfirmed is the refusal for everything that must wait until a restored cluster's access is confirmed.
-var ErrUnconfirmed = protocol.Refuse(protocol.CodeNotAllowed, "this cluster has been restored, and serves only its operators and the owners of jobs until an operator confirms who has access; try again later. For the operator: sheaf operator access")
+var ErrUnconfirmed = protocol.Refuse(protocol.CodeNotAllowed, "this cluster has been restored, and serves only its first admin and the owners of jobs until that admin confirms who has access; try again later. For the admin: sheaf operator access")
 
-// Access returns the cluster's members, and the readers of its private jobs. It is for operators only.
+// Access returns the cluster's operators and members, and the readers of its private jobs. It is for operators only.
 func (s *Reader) Access() (out protocol.AccessView) {
 	Scan(s, (*state.Registry).AllAccounts, func(_ *state.State, _ task.AccountID, a *state.Account) {
 		if a.Approved {
@@ -20,6 +20,7 @@ func (s *Reader) Access() (out protocol.AccessView) {
 	})
 	s.Node.View(func(v *state.State) {
 		out.MembersOnly, out.Unconfirmed = v.Cluster().MembersOnly, v.Cluster().Unconfirmed
+		out.Operators = v.Cluster().AllOperators()
 		add := func(job task.JobID, project task.ProjectID, readers []task.Key) {
 			for _, key := range readers {
 				out.Shares = append(out.Shares, protocol.ShareView{Job: job, Project: v.Project(project).Name, Reader: party(v, key)})

@@ -14,10 +14,10 @@ import (
 func (c *Census) markBlocked(v *state.State, n task.JobNumber, out *protocol.JobView, owner bool) {
 	id := v.CurrentStage(n)
 	st := v.Stage(id)
-	j, spec := v.Job(n)
+	_, spec := v.Job(n)
 	// Results that are already in may only need a referee, but the public must not learn whether they are (T3).
 	needsHosts := st.Unsearched < st.Count && (st.Begun() < st.Count || owner && !v.Work.Complete(id))
-	switch lacking, _ := lacks(spec, st.Level, j.Sampled(), c.forJob(spec), ""); {
+	switch lacking, _ := lacks(spec, st.Level, c.forJob(spec), ""); {
 	case c.starved[n] != "":
 		out.Blocked, out.WaitsFor = "lost-data", "The job needs a file that is damaged or lost on the cluster ("+c.starved[n]+")."
 		out.Helps = "Submitting the job again, which uploads its files. For the operator: 'sheaf operator repair [FILE|DIRECTORY]'."
@@ -72,6 +72,15 @@ func (c *Census) markDeserted(v *state.State, n task.JobNumber, out *protocol.Jo
 	}
 }
 
+// busy reports whether some machine that could run a job is calling, and has tasks.
+func (c *Census) busy(project string, spec *task.JobSpec, level uint8) bool {
+	if c.offered == nil || spec.BOINCOf(level) != nil || spec.Regions != nil { // offers do not show who can run such jobs
+		return false
+	}
+	able, _ := c.offered.Count(c.holding, project, new(protocol.NeedsOf(spec, level)))
+	return able > 0
+}
+
 // rollCall notes which machines are still calling. Only the leader knows that, and it checks only a small fleet.
 func (s *Reader) rollCall(c *Census) {
 	if s.Fleet == nil || s.Node.Leader() != s.Name {
@@ -86,6 +95,9 @@ func (s *Reader) rollCall(c *Census) {
 			}
 			if h.Referee == 0 && !h.Closed {
 				hosts = append(hosts, id)
+			}
+			if v.OpenCount(id) > 0 {
+				c.holding = append(c.holding, id)
 			}
 		}
 	})

@@ -49,6 +49,7 @@ type Census struct {
 	facts   health.Facts              // for what stops a single job
 	starved map[task.JobNumber]string // see Reader.Starved
 	calling []task.HostID             // the machines whose calls are not overdue
+	holding []task.HostID             // the online machines that have tasks
 	offered *reach.Group              // their offers; nil if this node does not know who is calling
 	widest  int                       // see reach.Fleet.Widest
 

@@ -19,13 +19,19 @@ func (s *Reader) ClusterView() protocol.ClusterView {
 		}
 		v.Version, v.Anyone, v.Hosts = st.Version(), st.Cluster().Anyone, st.HostCount()
 		v.Name, v.MinClient = st.Cluster().Name(), st.Cluster().MinClient
-		v.Members, v.Jobs, v.NewestMeter = Members(st), JobCounts(st), newestMeter(st)
-		v.Setup = allKnow(st, 3)
-		v.Image2, v.Sites = v.Setup, v.Setup
-		v.Samples, v.StrictImages = allKnow(st, 4), allKnow(st, 5)
-		v.PublicFiles = allKnow(st, 5)
-		v.Logs, v.Private, v.MembersOnly = v.Samples, v.Samples, st.Cluster().MembersOnly
-		v.Joins = allKnow(st, 5)
+		v.Members = Members(st)
+		v.Jobs = JobCounts(st)
+		v.Supported = st.Version()
+		v.NewestMeter = wasm.FolderLargeMeter
+		if v.Supported >= 4 {
+			v.Setup = true
+			v.Image2 = true
+			v.Sites = true
+			v.Samples = true
+			v.Private = true
+			v.Logs = true
+		}
+		v.MembersOnly = st.Cluster().MembersOnly
 		v.Unconfirmed = st.Cluster().Unconfirmed
 		agreed := st.Cluster().Partners
 		v.Partners, v.PartnersVersion, v.Closing = len(agreed.Partners), agreed.Version, agreed.Closing
@@ -42,25 +48,6 @@ func Members(v *state.State) []protocol.Member {
 		}
 	})
 	return out
-}
-
-// newestMeter returns protocol.ClusterView.NewestMeter. Contract w2 came with cluster version 2, and large modules with 3.
-func newestMeter(v *state.State) uint16 {
-	switch {
-	case allKnow(v, 3):
-		return wasm.FolderLargeMeter
-	case allKnow(v, 2):
-		return wasm.FolderMatrixMeter
-	}
-	return 0
-}
-
-// allKnow reports whether every member supports a cluster version. The members' versions count too, because a new
-// cluster takes a moment to raise its own.
-func allKnow(v *state.State, version uint16) bool {
-	all := true
-	v.Members.All(func(m *state.Member) { all = all && max(m.Knows(), v.Version()) >= version })
-	return all
 }
 
 // JobCounts counts the standalone jobs and the chains by their state.

@@ -11,9 +11,6 @@ import (
 
 // computedJob returns the ID of a job of ten tasks, all of which have their results.
 func computedJob(t *testing.T, l *fakenode.Leader) task.JobID {
-	for l.State.Version() < state.Newest {
-		l.Apply(t, &state.RaiseVersion{Version: l.State.Version() + 1})
-	}
 	l.Apply(t, &state.SubmitJob{Request: l.Request(l.State.Cluster().Operator), Project: "science", Spec: protocol.EncodeSpec(&task.JobSpec{
 		Program: task.Sum(nil), Meter: 1, Args: []string{"{from}"},
 		Split:  task.Split{Kind: task.SplitRange, Range: task.Range{To: 10, Step: 1}},

@@ -167,7 +167,7 @@ func jobRow(v *state.State, n task.JobNumber, reader task.Key) protocol.JobView 
 			Level: st.Level, Accepted: st.Accepted, Failed: st.Failed, Attempts: j.Attempts, Returned: j.Returned, Wrong: j.Wrong, Credit: j.Credit,
 			Disputed: v.Trust.Disputes(id), Excluded: v.Trust.ConvictionsIn(j.ID), Readable: j.ShowsProvisional(), Energy: v.Shares.Electricity(n).Energy(),
 		}
-		if j.State != state.JobCancelled && v.Trust.HasBound(id) {
+		if j.State == state.JobDone && v.Trust.HasBound(id) {
 			out.Progress.WrongAtMost, out.Progress.AssumesHonest = v.Trust.Outlook(id).Share(), true
 		} else if x := out.Sample; out.Bound > 0 && x.Checked() {
 			out.Progress.WrongAtMost = uint32((x.WrongAtMost*task.BoundScale + x.Size() - 1) / x.Size())

@@ -74,11 +74,11 @@ func (c *Census) forJob(spec *task.JobSpec) *Census {
 
 // siteAdvice says how trusted sites could help a job that waits for another account, or returns "".
 func siteAdvice(v *state.State, n task.JobNumber, owner bool, there *Census) string {
-	j, spec := v.Job(n)
+	_, spec := v.Job(n)
 	stage := v.CurrentStage(n)
 	level := v.Stage(stage).Level
 	blocked := func(c *Census) bool {
-		why, _ := lacks(spec, level, j.Sampled(), c, "")
+		why, _ := lacks(spec, level, c, "")
 		return why != ""
 	}
 	stalled := owner && v.StageOpen(stage) == 0 && awaitsConfirmation(v, stage) // only the publisher may know (T3)

@@ -21,9 +21,6 @@ func (c changing) View(fn func(*state.State)) {
 func TestUsageCountsEachJobOnceWhileJobsAreArchived(t *testing.T) {
 	const jobs = 3 * perView
 	s, l := leading(t, 0, jobs)
-	for l.State.Version() < state.Newest {
-		l.Apply(t, &state.RaiseVersion{Version: l.State.Version() + 1})
-	}
 	owner, views := l.State.Cluster().Operator, task.JobNumber(0)
 	s.Node = changing{l, func() {
 		for _, n := range []task.JobNumber{1 + views, jobs - views} { // one has been counted, and one has not

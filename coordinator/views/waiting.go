@@ -21,6 +21,11 @@ func explainWait(v *state.State, n task.JobNumber, out *protocol.JobView, reader
 	if explainProblem(out, there.outage) || owner && explainProblem(out, there.facts.Obstacle(n)) {
 		return
 	}
+	if v.Work.AwaitsUpgrade(id) {
+		out.WaitsFor = "The job is from before cluster version 4, and will continue once all coordinators have been upgraded."
+		out.Helps = "For the operator: upgrade the remaining coordinators, or replace those that are lost."
+		return
+	}
 	out.WaitsFor, out.Helps = waitsFor(v, n, owner, there)
 	if advice := siteAdvice(v, n, owner, there); advice != "" {
 		if out.Helps != "" {
@@ -76,7 +81,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 		return "Only the volunteers that the job names may compute it, and none of them is doing so.",
 			fmt.Sprintf("At least %d of those accounts must run a current client that allows the project %s.", spec.CheckOf(st.Level).Quorum(), project)
 	}
-	why, helps = lacks(spec, st.Level, j.Sampled(), there.forJob(spec), join)
+	why, helps = lacks(spec, st.Level, there.forJob(spec), join)
 	if why != "" && len(there.accounts) > 0 { // a longer allocation would not help
 		return why, helps
 	}
@@ -88,6 +93,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	if why != "" {
 		return why, helps
 	}
+	missing := fmt.Sprintf("The job is waiting for an online volunteer who allows project %s.", project)
 	switch stall := v.Trust.Stalled(id); {
 	case owner && v.Work.Complete(id) && v.Work.Held(id, (st.Count-1)/state.ChunkTasks, v.Cluster().Now):
 		return "Every task has a result. The results become final once a referee has recomputed a sample of them.", ""
@@ -102,6 +108,12 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 		return "Volunteers have taken some of the tasks; not all have been handed out.", ""
 	case st.Begun() == st.Count:
 		return waitsForLast(v, id, j, spec, owner), ""
+	case owner && v.Shares.Due(n) <= v.Cluster().Now && there.busy(project, spec, st.Level):
+		why = "Volunteers who can run the job are online, but are busy with other tasks."
+		if there.othersWait(j.Account) {
+			return waitsForTurn(v, j, why)
+		}
+		return why, ""
 	case spec.BOINCOf(st.Level) != nil:
 		return fmt.Sprintf("The job is waiting for BOINC clients that have a version of %s, enough memory and disk space, and their owners' consent.", spec.BOINC.Name), join
 	case protocol.NeedsOf(spec, st.Level).Disk > 0:
@@ -116,16 +128,16 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 	case v.Shares.Due(n) > v.Cluster().Now:
 		return fmt.Sprintf("The job is waiting for a volunteer with clean power; after %s, any volunteer can run it.", clock(v.Shares.Due(n), "2 January, 15:04 UTC")), join
 	case there.online && there.othersWait(j.Account):
-		return waitsForTurn(v, j)
+		return waitsForTurn(v, j, missing)
 	}
 	if meter := spec.MeterOf(st.Level); there.online && (meter > wasm.BaseMeter || st.Level == 0 && (spec.Stdin != "" || spec.Setup != nil)) {
 		join += "; if such a volunteer is online but gets no tasks, their machine may be busy or too small, or their version of Sheaf may be too old for this job"
 	}
-	return fmt.Sprintf("The job is waiting for an online volunteer who allows project %s.", project), join
+	return missing, join
 }
 
 // lacks explains why the fleet cannot complete a level of a job. It returns empty strings if the fleet can.
-func lacks(spec *task.JobSpec, level uint8, sampled bool, there *Census, join string) (why, helps string) {
+func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, helps string) {
 	memory, native, check := spec.MemoryOf(level), task.PlatformOf(spec.MeterOf(level)), spec.CheckOf(level)
 	if spec.BOINCOf(level) != nil { // its clients keep scratch files on disk
 		memory = spec.Limits.Memory
@@ -139,9 +151,6 @@ func lacks(spec *task.JobSpec, level uint8, sampled bool, there *Census, join st
 		voters = "accounts or trusted machines"
 	}
 	needs := fmt.Sprintf("results from %d different %s", quorum, voters)
-	if check.Bound > 0 && !sampled {
-		quorum, needs = 2, "a second account to check some results"
-	}
 	if proved {
 		quorum, needs = 2, "another account to check its proof"
 	}
@@ -150,8 +159,6 @@ func lacks(spec *task.JobSpec, level uint8, sampled bool, there *Census, join st
 		return "All volunteers' machines have left, or their batch allocations have ended.", join
 	case accounts == 0:
 		return "No volunteer has joined this cluster yet.", join
-	case accounts < quorum && check.Bound > 0:
-		return "Some results must be checked by a second account, but only 1 volunteer account has joined.", "A volunteer with another account."
 	case accounts < quorum && proved:
 		return "The proof of each result must be checked by other accounts, but only 1 volunteer account has joined.", "A volunteer with another account."
 	case accounts < quorum:
@@ -185,25 +192,15 @@ func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobS
 		return "Every task has been computed. The proofs of the last results are being checked."
 	case spec.Compare != nil && j.Exam != 0:
 		return "Some results are not bit-identical, and volunteers are checking whether they are equivalent."
-	case v.Trust.HasBound(id) && st.Accepted+st.Failed == st.Count:
-		return fmt.Sprintf("Every task has a result. Volunteers are spot-checking more results to confirm that no more than %s are wrong; then the results become final.", task.BoundText(spec.CheckOf(st.Level).Bound))
-	case v.Trust.Disputes(id) > 0 && j.Sampled():
-		return fmt.Sprintf("Volunteers returned different results for some tasks (%d), which a referee is recomputing.", v.Trust.Disputes(id))
 	case v.Trust.Disputes(id) > 0:
-		return fmt.Sprintf("Volunteers returned different results for some tasks (%d), which your referee will settle. The referee was last seen %s ago; if it is offline for an hour, other volunteers will decide.",
-			v.Trust.Disputes(id), refereeAway(v, j.Project))
+		return fmt.Sprintf("Volunteers returned different results for some tasks (%d), which a referee is recomputing.", v.Trust.Disputes(id))
 	case proved && j.Wrong > 0 && waiting:
 		return fmt.Sprintf("The job's proof program has rejected some results (%d), and those tasks are waiting for a volunteer with another account. "+
 			"If sheaf app check accepts the job on your machine, the volunteers are the likely cause.", j.Wrong)
-	case v.Trust.Tied(id):
-		return "Some tasks are tied between different results, and need another volunteer to break the tie. Otherwise, they will fail a day after their deadline."
 	case awaitedClasses(v, id) != 0:
 		return fmt.Sprintf("Results differ between kinds of CPU. Some tasks are being repeated on %s, to find out whether the CPU is the cause.", classNames(awaitedClasses(v, id)))
 	case waitsOnConflict(v, id, spec):
 		return "Volunteers returned different results for some tasks, which are waiting for a volunteer with another account" + sameClass + "."
-	case v.Trust.AwaitsQualified(id):
-		return "The last spot checks are waiting for a volunteer with another account" + sameClass + ". Its machine must have a good record with this program. " +
-			"If all such volunteers have left for good, resubmit with check.replicate."
 	case waiting && sameClass != "":
 		return "Some tasks are waiting for a volunteer with another account" + sameClass + "."
 	case waiting && v.StageOpen(id) > 0:
@@ -214,9 +211,9 @@ func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobS
 	return lastResults + "."
 }
 
-func waitsForTurn(v *state.State, j *state.Job) (why, helps string) {
+func waitsForTurn(v *state.State, j *state.Job, first string) (why, helps string) {
 	class, name := v.Shares.ClassOf(j.Project), v.Project(j.Project).Name
-	why = fmt.Sprintf("The job is waiting for an online volunteer who allows project %s. Other jobs are queued too; it is scheduled under the rules for class %s.", name, class)
+	why = fmt.Sprintf("%s Other jobs are queued too; it is scheduled under the rules for class %s.", first, class)
 	if most := j.Terms.Wait.Most; most > 0 && j.Attempts == 0 { // must not reveal whether a result has arrived (T3)
 		why += fmt.Sprintf(" When it was submitted, 9 of 10 such jobs had their first result within %s.", DurationText(task.Millis(most)))
 	}
@@ -224,15 +221,6 @@ func waitsForTurn(v *state.State, j *state.Job) (why, helps string) {
 		return why, fmt.Sprintf("Guests get leftover capacity. The operator, or two known accounts, can vouch for the job's account by running: sheaf vouch %s", v.Account(j.Account).Key)
 	}
 	return why, fmt.Sprintf("Volunteers who give this project priority: sheaf client --join URL --allow %s", name)
-}
-
-// refereeAway returns the time since a referee of the project was last seen, which is recorded every five minutes.
-func refereeAway(v *state.State, project task.ProjectID) string {
-	var last task.Millis
-	for _, id := range v.Project(project).Referees {
-		last = max(last, v.Host(id).Seen)
-	}
-	return DurationText((v.Cluster().Now - last) / 60_000 * 60_000)
 }
 
 const chunksAsked = 16 // how many chunks of a level are searched for open attempts

@@ -7,7 +7,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
-// ReadOptional is like Read, for a route that older coordinators lack; the error then has protocol.CodeNotFound. It asks
+// ReadOptional is like Read, for a route of an add-on, which a cluster may lack; the error then has protocol.CodeNotFound. It asks
 // each coordinator only once, and a failure does not show in Trouble.
 func (r *Remote) ReadOptional(ctx context.Context, path string, limit int64) (b []byte, err error) {
 	_, err = r.askAll(ctx, new(round), r.order, func(ctx context.Context, at protocol.Address) error {

@@ -44,8 +44,7 @@ type sourceKey struct {
 // source is a server of public blobs.
 type source struct {
 	sourceKey
-	// rangesOnly is until when, in Unix seconds, it is taken not to know protocol.PartPath: it is an older program,
-	// which may be upgraded, or a plain web server.
+	// rangesOnly is until when, in Unix seconds, it is taken not to know protocol.PartPath: it is a plain web server.
 	rangesOnly atomic.Int64
 	// bucketFailed is until when, in Unix seconds, a coordinator is asked to send blobs itself instead of redirecting.
 	bucketFailed atomic.Int64

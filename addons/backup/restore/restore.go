@@ -62,7 +62,8 @@ type Result struct {
 	// NewFingerprint: the old nodes' addresses had a fingerprint, and the new ones' own certificates have another.
 	NewFingerprint bool `json:"new_fingerprint"`
 
-	Unconfirmed bool `json:"unconfirmed"` // only operators and owners are admitted, until an admin confirms who has access
+	Unconfirmed bool              `json:"unconfirmed"` // only Admin and owners are admitted, until Admin confirms who has access
+	Admin       protocol.Operator `json:"-"`           // whose key works at once
 
 	URL      string      `json:"url,omitempty"`      // taken over from a survivor
 	Survivor task.NodeID `json:"survivor,omitempty"` // whose log and address were taken over
@@ -323,7 +324,7 @@ func (r *restorer) write(ctx context.Context) (done Result, err error) {
 	return Result{
 		Node: id.Node, Cluster: id.Cluster, Manifest: r.manifest, State: r.state.Digest(), Members: r.members,
 		NewFingerprint: r.known == nil && len(r.pins()) > 0, URL: members.BaseURL(id.URL), Missing: r.missing.Lines(),
-		Survivor: id.Survivor, Unconfirmed: r.state.Cluster().Unconfirmed,
+		Survivor: id.Survivor, Unconfirmed: r.state.Cluster().Unconfirmed, Admin: r.state.Cluster().FirstAdmin(),
 	}, fsutil.SyncDir(dir)
 }
 

@@ -60,7 +60,7 @@ func (m *Import) readPrograms(ctx context.Context) error {
 	}
 	maps.DeleteFunc(m.libraries, func(_, file string) bool { return m.owns(file) })
 	if len(m.libraries) > 0 {
-		m.note("The image, which anyone can download, includes these libraries from this machine: %s.", strings.Join(slices.Sorted(maps.Keys(m.libraries)), ", "))
+		m.note("The image, which volunteers download, includes these libraries from this machine: %s.", strings.Join(slices.Sorted(maps.Keys(m.libraries)), ", "))
 		if m.ForBOINC {
 			m.note("BOINC clients get only the version's own files. Link the program statically, unless every volunteer has those libraries.")
 		}

@@ -36,7 +36,7 @@ func (s *Server) Preparers() requests.Preparers {
 }
 
 // prepareImport checks all text, which Apply cannot do, because Unicode tables differ between builds (R3).
-func (s *Server) prepareImport(ctx context.Context, from requests.Sender, p *state.BoincPart) (state.Command, error) {
+func (s *Server) prepareImport(_ context.Context, from requests.Sender, p *state.BoincPart) (state.Command, error) {
 	if !from.Admin {
 		return nil, protocol.Refuse(protocol.CodeNotAllowed, "only an admin may move a BOINC project here; give an admin's key with --account")
 	}
@@ -46,7 +46,7 @@ func (s *Server) prepareImport(ctx context.Context, from requests.Sender, p *sta
 	if err := checkTrusted(p.Origin, s.application()); err != nil {
 		return nil, protocol.Refuse(protocol.CodeConflict, "%v, and publish it with: sheaf operator boinc enable DIR --start-over", err)
 	}
-	return &state.ImportBoinc{Request: from.Request, Part: *p}, s.Members.RaiseVersion(ctx)
+	return &state.ImportBoinc{Request: from.Request, Part: *p}, nil
 }
 
 // CheckPart returns why a cluster would refuse the text or the size of a part.

@@ -67,7 +67,7 @@ func (p *puppet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
 	case r.URL.Path == protocol.PathCluster:
 		body, _ = json.Marshal(protocol.ClusterView{
-			Cluster: p.claims, Protocol: protocol.Version, Image2: true, PartnersVersion: p.list.Version, Leader: "n1", Members: []protocol.Member{{Node: "n1", URL: p.URL}},
+			Cluster: p.claims, Protocol: protocol.Version, Samples: true, PartnersVersion: p.list.Version, Leader: "n1", Members: []protocol.Member{{Node: "n1", URL: p.URL}},
 		})
 	case r.URL.Path == protocol.PathSignedPartners:
 		body, _ = publiclog.SignDocument(p.signer, publiclog.PartnersHeading, p.list)

@@ -28,11 +28,11 @@ func Preparers(core addon.Core) requests.Preparers {
 
 type checker struct{ addon.Core }
 
-func (c *checker) setPolicy(ctx context.Context, from requests.Sender, p *protocol.SetPolicy) (state.Command, error) {
+func (c *checker) setPolicy(_ context.Context, from requests.Sender, p *protocol.SetPolicy) (state.Command, error) {
 	if err := p.Policy.Check(); err != nil && from.Admin { // Apply would not say what is wrong
 		return nil, requests.Invalid(err)
 	}
-	return &state.SetPolicy{Request: from.Request, Policy: p.Policy}, c.Members.RaiseVersion(ctx)
+	return &state.SetPolicy{Request: from.Request, Policy: p.Policy}, nil
 }
 
 func (c *checker) admit(_ context.Context, from requests.Sender, p *protocol.Admit) (state.Command, error) {
@@ -40,7 +40,7 @@ func (c *checker) admit(_ context.Context, from requests.Sender, p *protocol.Adm
 }
 
 // setSite checks the site's name. Apply cannot, because printable characters and letter case depend on the Go release (R3).
-func (c *checker) setSite(ctx context.Context, from requests.Sender, p *protocol.SetSite) (state.Command, error) {
+func (c *checker) setSite(_ context.Context, from requests.Sender, p *protocol.SetSite) (state.Command, error) {
 	if err := protocol.CheckSiteName(p.Name); err != nil && p.Name != "" {
 		return nil, requests.Invalid(err)
 	}
@@ -53,21 +53,21 @@ func (c *checker) setSite(ctx context.Context, from requests.Sender, p *protocol
 	if taken {
 		return nil, protocol.Refuse(protocol.CodeConflict, "another trusted site is called %q; choose a different name", p.Name)
 	}
-	return &state.SetSite{Request: from.Request, Account: p.Account, Name: p.Name}, c.Members.RaiseVersion(ctx)
+	return &state.SetSite{Request: from.Request, Account: p.Account, Name: p.Name}, nil
 }
 
-func (c *checker) changePartners(ctx context.Context, from requests.Sender, p *protocol.ChangePartners) (state.Command, error) {
+func (c *checker) changePartners(_ context.Context, from requests.Sender, p *protocol.ChangePartners) (state.Command, error) {
 	if p.Add != nil {
 		if err := p.Add.Cluster.Check(); err != nil {
 			return nil, protocol.Refuse(protocol.CodeInvalid, "partner: %v", err)
 		}
 	}
-	return &state.ChangePartners{Request: from.Request, Remove: p.Remove, Add: p.Add}, c.Members.RaiseVersion(ctx)
+	return &state.ChangePartners{Request: from.Request, Remove: p.Remove, Add: p.Add}, nil
 }
 
-func (c *checker) setClosing(ctx context.Context, from requests.Sender, p *protocol.SetClosing) (state.Command, error) {
+func (c *checker) setClosing(_ context.Context, from requests.Sender, p *protocol.SetClosing) (state.Command, error) {
 	if err := p.Closing.Check(); err != nil {
 		return nil, requests.Invalid(err)
 	}
-	return &state.SetClosing{Request: from.Request, Closing: p.Closing}, c.Members.RaiseVersion(ctx)
+	return &state.SetClosing{Request: from.Request, Closing: p.Closing}, nil
 }

@@ -2,6 +2,7 @@ package exporter
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/metrics"
@@ -18,11 +19,11 @@ var reasons = [...]task.Reason{
 // counts is what this node has answered since its start. Counting takes only atomic additions.
 type counts struct {
 	exchanges  metrics.Durations // answered, refused ones included
-	acks       [protocol.AckRefused + 1]metrics.Counter
-	attempts   metrics.Counter // handed out
-	short      [len(reasons)]metrics.Counter
-	refusals   [protocol.CodeChecking + 1]metrics.Counter
-	otherCodes metrics.Counter
+	acks       [protocol.AckRefused + 1]atomic.Uint64
+	attempts   atomic.Uint64 // handed out
+	short      [len(reasons)]atomic.Uint64
+	refusals   [protocol.CodeChecking + 1]atomic.Uint64
+	otherCodes atomic.Uint64
 }
 
 // Refused counts a refusal.

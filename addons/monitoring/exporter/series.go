@@ -85,10 +85,10 @@ func (e *Exporter) writeNode(m *metrics.Writer) {
 // writeLog writes what the log and the snapshots cost.
 func (e *Exporter) writeLog(m *metrics.Writer) {
 	x := e.probes.Node.Measures()
-	m.Counter("sheaf_terms_led_total", "Terms in which this node became the leader.", float64(x.Terms.Value()))
-	m.Counter("sheaf_commands_total", "Commands that this node submitted to the log as leader.", float64(x.Commands.Value()))
-	m.Counter("sheaf_entries_applied_total", "Entries of the log applied to the state.", float64(x.Entries.Value()))
-	m.Counter("sheaf_log_written_bytes_total", "Bytes of entries written to the log.", float64(x.LogBytes.Value()))
+	m.Counter("sheaf_terms_led_total", "Terms in which this node became the leader.", float64(x.Terms.Load()))
+	m.Counter("sheaf_commands_total", "Commands that this node submitted to the log as leader.", float64(x.Commands.Load()))
+	m.Counter("sheaf_entries_applied_total", "Entries of the log applied to the state.", float64(x.Entries.Load()))
+	m.Counter("sheaf_log_written_bytes_total", "Bytes of entries written to the log.", float64(x.LogBytes.Load()))
 	m.Durations("sheaf_propose_seconds", "Time from receiving a command to applying it, on the leader.", &x.Propose)
 	m.Durations("sheaf_apply_seconds", "Time to apply a batch of committed entries.", &x.Apply)
 	m.Durations("sheaf_log_write_seconds", "Time to write entries to the log, including fsync.", &x.LogWrite)
@@ -106,17 +106,17 @@ func (e *Exporter) writeRequests(m *metrics.Writer) {
 	c := &e.counts
 	m.Durations("sheaf_exchange_seconds", "Duration of exchanges that this node handled as leader, including rejected ones.", &c.exchanges)
 	for k := protocol.AckAccepted; int(k) < len(c.acks); k++ {
-		m.Counter("sheaf_reports_total", "Reports from hosts, by outcome.", float64(c.acks[k].Value()), "ack", k.String())
+		m.Counter("sheaf_reports_total", "Reports from hosts, by outcome.", float64(c.acks[k].Load()), "ack", k.String())
 	}
-	m.Counter("sheaf_assignments_total", "Attempts assigned in responses.", float64(c.attempts.Value()))
+	m.Counter("sheaf_assignments_total", "Attempts assigned in responses.", float64(c.attempts.Load()))
 	for k := range c.short {
-		m.Counter("sheaf_short_answers_total", "Responses with fewer tasks than requested, by reason.", float64(c.short[k].Value()), "reason", string(reasons[k]))
+		m.Counter("sheaf_short_answers_total", "Responses with fewer tasks than requested, by reason.", float64(c.short[k].Load()), "reason", string(reasons[k]))
 	}
 	for k := protocol.CodeMalformed; int(k) < len(c.refusals); k++ {
-		m.Counter("sheaf_refusals_total", "Requests refused here, by reason.", float64(c.refusals[k].Value()), "reason", k.String())
+		m.Counter("sheaf_refusals_total", "Requests refused here, by reason.", float64(c.refusals[k].Load()), "reason", k.String())
 	}
-	m.Counter("sheaf_refusals_total", "", float64(c.otherCodes.Value()), "reason", "unknown")
-	m.Counter("sheaf_shed_total", "Requests rejected because of overload.", float64(c.refusals[protocol.CodeOverloaded].Value()))
+	m.Counter("sheaf_refusals_total", "", float64(c.otherCodes.Load()), "reason", "unknown")
+	m.Counter("sheaf_shed_total", "Requests rejected because of overload.", float64(c.refusals[protocol.CodeOverloaded].Load()))
 	if e.probes.Connections == nil {
 		return
 	}

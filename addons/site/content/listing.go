@@ -17,26 +17,14 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-func (c *checker) appear(ctx context.Context, from requests.Sender, p *protocol.Appear) (state.Command, error) {
+func (c *checker) appear(_ context.Context, from requests.Sender, p *protocol.Appear) (state.Command, error) {
 	name, err := parseLine("name", p.Name, protocol.MaxNameLength)
 	if err != nil {
 		return nil, err
 	}
 	command := &state.Appear{Request: from.Request, Name: name}
 	command.Team, command.TeamName, err = ParseTeam(p.Team)
-	if err != nil || command.TeamName == "" {
-		return command, err
-	}
-	if err := c.Members.RaiseVersion(ctx); err != nil {
-		return nil, err
-	}
-	var version uint16
-	c.Node.View(func(v *state.State) { version = v.Version() })
-	if version < state.Since(command) && task.CheckHandle(command.Team) != nil {
-		return nil, protocol.Refuse(protocol.CodeConflict, "this cluster cannot store the team name %q until all its coordinators are upgraded; for now, use up to %d Latin letters, digits and spaces",
-			command.TeamName, task.MaxHandleBytes)
-	}
-	return command, nil
+	return command, err
 }
 
 // parseLine checks a name or title as somebody typed it, and returns it with composed accents and single spaces.

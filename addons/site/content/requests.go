@@ -15,24 +15,14 @@ func Preparers(core addon.Core) requests.Preparers {
 	c := &checker{core}
 	return requests.Preparers{
 		protocol.PurposeAppear:            requests.Decoded(c.appear),
-		protocol.PurposeSetProfile:        c.versioned(requests.Decoded(c.setProfile)),
-		protocol.PurposeChangeNews:        c.versioned(requests.Decoded(c.changeNews)),
-		protocol.PurposeSetProjectProfile: c.versioned(requests.Decoded(c.setProjectProfile)),
-		protocol.PurposeSetPicture:        c.versioned(requests.Decoded(c.setPicture)),
+		protocol.PurposeSetProfile:        requests.Decoded(c.setProfile),
+		protocol.PurposeChangeNews:        requests.Decoded(c.changeNews),
+		protocol.PurposeSetProjectProfile: requests.Decoded(c.setProjectProfile),
+		protocol.PurposeSetPicture:        requests.Decoded(c.setPicture),
 	}
 }
 
 type checker struct{ addon.Core }
-
-// versioned raises the cluster's version first, because scripts send requests before a new cluster's leader has done so.
-func (c *checker) versioned(prepare requests.Preparer) requests.Preparer {
-	return func(ctx context.Context, from requests.Sender, e *protocol.Envelope) (state.Command, error) {
-		if err := c.Members.RaiseVersion(ctx); err != nil {
-			return nil, err
-		}
-		return prepare(ctx, from, e)
-	}
-}
 
 // These functions check the sender first, so that strangers cannot have files decoded or long texts logged.
 

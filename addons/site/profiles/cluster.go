@@ -4,7 +4,6 @@ package profiles
 
 import (
 	"cmp"
-	"errors"
 
 	"github.com/sheafgrid/sheaf/addons/site/picture"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
@@ -75,7 +74,7 @@ func readProfile(a *app, f *operate.Flags) (protocol.Profile, error) {
 
 // changeProfile sends a request, and returns the resulting profile.
 func changeProfile(a *app, f *operate.Flags, purpose protocol.Purpose, change any) (protocol.Profile, error) {
-	s, err := f.UpgradedOperator(a)
+	s, err := f.Operator(a)
 	if err != nil {
 		return protocol.Profile{}, err
 	}
@@ -88,8 +87,5 @@ func changeProfile(a *app, f *operate.Flags, purpose protocol.Purpose, change an
 
 func profileOf(a *app, s *admin.Client) (protocol.Profile, error) {
 	p, err := account.Get[protocol.Profile](a.Context, s.Account, protocol.PathProfile)
-	if protocol.HasCode(err, protocol.CodeNotFound) {
-		err = errors.New("this cluster is too old to have a profile or news; upgrade its coordinators first")
-	}
 	return p.Sanitized(), err
 }

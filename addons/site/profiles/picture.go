@@ -1,8 +1,6 @@
 package profiles
 
 import (
-	"fmt"
-
 	"github.com/sheafgrid/sheaf/addons/site/picture"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -38,9 +36,6 @@ func (c *PictureCommand) Run(a *app) (err error) {
 		return err
 	}
 	_, err = s.Call(a.Context, protocol.PurposeSetPicture, request)
-	if protocol.HasCode(err, protocol.CodeMalformed) {
-		return fmt.Errorf("the cluster does not support pictures yet (%w); ask its operator to upgrade it", err)
-	}
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package profiles
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
@@ -75,9 +74,6 @@ func editProject(a *app, server *cli.ServerFlags, change protocol.SetProjectProf
 // SetProject changes a project's profile.
 func SetProject(a *app, s *cli.Session, change protocol.SetProjectProfile) error {
 	_, err := s.Call(a.Context, protocol.PurposeSetProjectProfile, change)
-	if protocol.HasCode(err, protocol.CodeMalformed) {
-		return fmt.Errorf("the cluster does not support project profiles yet (%w); ask its operator to upgrade it", err)
-	}
 	return err
 }
 

@@ -72,7 +72,6 @@ func volunteer(order js.Value) error {
 	}))
 	tell("ready", true)
 	go followStatus(ctx, agent)
-	go followCredit(ctx, agent)
 	err = agent.Run(ctx)
 	sendStatus(agent.Status())
 	if fsutil.IsNoSpace(err) { // or it could never start again, and clearing the site's data would take its key

@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -18,7 +17,6 @@ import (
 const (
 	statusEvery = 400 * time.Millisecond // how long the page waits for a status if nothing happens
 	settleTime  = 100 * time.Millisecond // lets the agent publish the effects of an event, and limits the rate of updates
-	creditEvery = 3 * time.Second
 )
 
 // happened holds a token if there was an event since the last status.
@@ -93,21 +91,6 @@ func sendTotals(t *protocol.Totals) {
 		}
 	}
 	tell("totals", shown)
-}
-
-// followCredit polls for the tab's confirmed credit while the leader is too old to send totals with its replies.
-func followCredit(ctx context.Context, agent *client.Agent) {
-	for ctx.Err() == nil {
-		time.Sleep(creditEvery)
-		s := agent.Status()
-		if !s.Enrolled || s.Totals != nil {
-			continue
-		}
-		var host protocol.HostView
-		if err := agent.Read(ctx, fmt.Sprint(protocol.PathHosts, "/", s.HostKey), &host); err == nil && agent.Status().Totals == nil {
-			sendTotals(&protocol.Totals{Account: protocol.Tally{Credit: host.Credit, Valid: host.Valid}})
-		}
-	}
 }
 
 // shownEvents are those that a visitor hears of.
