@@ -15,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/platform/usage"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/lab/figures"
 	"github.com/sheafgrid/sheaf/lab/loadgen"
 	"github.com/sheafgrid/sheaf/lab/system"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -86,7 +87,7 @@ type clusterResult struct {
 	Load        float64  `json:"load"`
 	Calibration float64  `json:"calibrated_exchanges_per_s,omitempty"` // with load below 1: the most that the cluster took
 	CaughtUp    *float64 `json:"caught_up_s,omitempty"`                // with --freeze: from the thaw until the follower had all outputs
-	accounting
+	Accounting
 	Problems []string `json:"problems,omitempty"`
 }
 
@@ -98,7 +99,7 @@ const stopsFor = 2 * time.Second
 // as is measured; after all that it can take, it seals, drops and copies together for
 // some seconds what that has left (blobs rest for 5 s first).
 const (
-	warmUp           = 2 * time.Second
+	WarmUp           = 2 * time.Second
 	calibrateAtLeast = 10 * time.Second
 	calmDown         = 10 * time.Second
 )
@@ -130,7 +131,7 @@ func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 		return err
 	}
 	r := &clusterResult{
-		Stopped: terminal.Round(stops.Percent, 2), LongestStop: millis(stops.Longest),
+		Stopped: terminal.Round(stops.Percent, 2), LongestStop: figures.Millis(stops.Longest),
 		Nodes: c.Nodes, Replicate: c.Replicate, Batch: c.Batch, Hosts: c.Hosts, Projects: c.Projects, Regions: c.Regions, Load: c.Load, OutputSize: c.OutputSize,
 	}
 	if err := c.measure(a.Context, b, r, follower); err != nil {
@@ -141,13 +142,15 @@ func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 		if err != nil {
 			return err
 		}
-		r.CaughtUp = pointer(took.Seconds())
+		r.CaughtUp = figures.Optional(took.Seconds())
 	}
 	if err := b.Settle(a.Context); err != nil {
 		return err
 	}
 	r.Uploads = b.Load.Counts().Uploaded
-	r.OK, r.accounting, r.Problems = b.Ok(), b.Account, b.Problems
+	r.OK = b.Ok()
+	r.Accounting = b.Account
+	r.Problems = b.Problems
 	c.report(b, r)
 	if !r.OK {
 		return terminal.Told(terminal.ExitFailed)
@@ -159,9 +162,9 @@ func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 func (c *benchClusterCommand) lasts() time.Duration {
 	measured := time.Duration(c.Seconds) * time.Second
 	if c.Load < 1 {
-		return warmUp + max(calibrateAtLeast, measured) + calmDown + measured
+		return WarmUp + max(calibrateAtLeast, measured) + calmDown + measured
 	}
-	return warmUp + measured
+	return WarmUp + measured
 }
 
 // checkExchangeSize rejects a batch whose outputs, which travel inside the reports, would not fit into one request.
@@ -183,7 +186,7 @@ func checkLoad(load float64) error {
 
 // measure warms the cluster up, finds its pace, and measures. If follower is not nil, its disk hangs meanwhile.
 func (c *benchClusterCommand) measure(ctx context.Context, b *LoadedCluster, r *clusterResult, follower *hangingFollower) error {
-	if err := b.runLoad(ctx, 0, min(warmUp, time.Duration(c.Seconds)*time.Second), nil); err != nil {
+	if err := b.RunLoad(ctx, 0, min(WarmUp, time.Duration(c.Seconds)*time.Second), nil); err != nil {
 		return err
 	}
 	rate := 0.0
@@ -191,20 +194,21 @@ func (c *benchClusterCommand) measure(ctx context.Context, b *LoadedCluster, r *
 		calibrate := max(calibrateAtLeast, time.Duration(c.Seconds)*time.Second)
 		b.Say("Measuring the cluster's capacity for %s", quantity.DurationText(calibrate))
 		before, began := b.Load.Counts(), time.Now()
-		if err := b.runLoad(ctx, 0, calibrate, nil); err != nil {
+		if err := b.RunLoad(ctx, 0, calibrate, nil); err != nil {
 			return err
 		}
 		r.Calibration = terminal.Round(float64(b.Load.Counts().Exchanges-before.Exchanges)/time.Since(began).Seconds(), 1)
 		rate = c.Load * r.Calibration
 		b.Say("The capacity is %.0f exchanges per second; now running at %.0f", r.Calibration, rate)
-		if err := b.runLoad(ctx, rate, calmDown, nil); err != nil {
+		if err := b.RunLoad(ctx, rate, calmDown, nil); err != nil {
 			return err
 		}
 	}
 	b.Load.TakeLatencies()
-	var from, to sample
-	if err := b.runLoad(ctx, rate, time.Duration(c.Seconds)*time.Second, func(ctx context.Context, stop <-chan time.Time) (err error) {
-		if from, err = b.sample(); err != nil {
+	var from, to Sample
+	if err := b.RunLoad(ctx, rate, time.Duration(c.Seconds)*time.Second, func(ctx context.Context, stop <-chan time.Time) (err error) {
+		from, err = b.Sample()
+		if err != nil {
 			return err
 		}
 		if follower != nil {
@@ -220,13 +224,14 @@ func (c *benchClusterCommand) measure(ctx context.Context, b *LoadedCluster, r *
 		if err = errors.Join(err, stopProfiles()); err != nil {
 			return err
 		}
-		to, err = b.sample()
+		to, err = b.Sample()
 		return err
 	}); err != nil {
 		return err
 	}
 	latencies := b.Load.TakeLatencies()
-	r.P50, r.P99 = millis(latencies.Quantile(0.5)), millis(latencies.Quantile(0.99))
+	r.P50 = figures.Millis(latencies.Quantile(0.5))
+	r.P99 = figures.Millis(latencies.Quantile(0.99))
 	if err := r.between(b, from, to); err != nil {
 		return err
 	}
@@ -234,8 +239,8 @@ func (c *benchClusterCommand) measure(ctx context.Context, b *LoadedCluster, r *
 	return nil
 }
 
-// runLoad runs the hosts for a time, beside during, where it is not nil.
-func (b *LoadedCluster) runLoad(ctx context.Context, rate float64, d time.Duration, during func(context.Context, <-chan time.Time) error) error {
+// RunLoad runs the hosts for a time, beside during, where it is not nil.
+func (b *LoadedCluster) RunLoad(ctx context.Context, rate float64, d time.Duration, during func(context.Context, <-chan time.Time) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	stop := make(chan struct{})
 	g.Go(func() error { return b.Load.Run(ctx, rate, stop) })
@@ -256,7 +261,7 @@ func (b *LoadedCluster) runLoad(ctx context.Context, rate float64, d time.Durati
 }
 
 // progress shows each second how many tasks were validated in it.
-func (b *LoadedCluster) progress(ctx context.Context, stop <-chan time.Time, from sample) error {
+func (b *LoadedCluster) progress(ctx context.Context, stop <-chan time.Time, from Sample) error {
 	_, terminal := b.Width()
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -285,46 +290,48 @@ func (b *LoadedCluster) progress(ctx context.Context, stop <-chan time.Time, fro
 	}
 }
 
-// sample is how everything stands at one moment.
-type sample struct {
+// Sample is how everything stands at one moment.
+type Sample struct {
 	at        time.Time
 	url       string // of the coordinator that leads
-	term      uint64
+	Term      uint64
 	validated uint64
 	counts    loadgen.Counts
-	machine   usage.Machine
-	self      usage.Usage
-	nodes     []usage.Usage
-	usage     bool // machine, self and nodes are known
+	Machine   usage.Machine
+	Self      usage.Usage
+	Nodes     []usage.Usage
+	Usage     bool // Machine, Self and Nodes are known
 }
 
-func (b *LoadedCluster) sample() (s sample, err error) {
+// Sample reads the counters of the leader, the hosts and the machine.
+func (b *LoadedCluster) Sample() (s Sample, err error) {
 	lead := b.Leader()
 	if lead == nil {
-		return s, errNoLeader
+		return s, ErrNoLeader
 	}
 	var node protocol.NodeView
 	if err := b.GetJSON(lead.URL, protocol.PathNode, &node); err != nil {
 		return s, err
 	}
-	s.url, s.term = lead.URL, node.Term
+	s.url, s.Term = lead.URL, node.Term
 	if s.validated, err = b.validated(lead.URL); err != nil {
 		return s, err
 	}
 	s.at, s.counts = time.Now(), b.Load.Counts()
 	var errs [3]error
-	s.machine, errs[0] = usage.Now()
-	s.self, errs[1] = usage.Of(os.Getpid())
+	s.Machine, errs[0] = usage.Now()
+	s.Self, errs[1] = usage.Of(os.Getpid())
 	for _, p := range b.Coordinators {
 		u, err := usage.Of(p.Cmd.Process.Pid)
-		s.nodes, errs[2] = append(s.nodes, u), errors.Join(errs[2], err)
+		s.Nodes = append(s.Nodes, u)
+		errs[2] = errors.Join(errs[2], err)
 	}
-	s.usage = errors.Join(errs[:]...) == nil // not every system says
+	s.Usage = errors.Join(errs[:]...) == nil // not every system says
 	return s, nil
 }
 
 // between fills in what was measured from one moment to another.
-func (r *clusterResult) between(b *LoadedCluster, from, to sample) error {
+func (r *clusterResult) between(b *LoadedCluster, from, to Sample) error {
 	seconds := to.at.Sub(from.at).Seconds()
 	tasks := float64(to.validated - from.validated)
 	r.Seconds = terminal.Round(seconds, 2)
@@ -332,17 +339,18 @@ func (r *clusterResult) between(b *LoadedCluster, from, to sample) error {
 	r.Results = terminal.Round(float64(to.counts.Accepted-from.counts.Accepted)/seconds, 1)
 	r.Exchanges = terminal.Round(float64(to.counts.Exchanges-from.counts.Exchanges)/seconds, 1)
 	r.SentAway = terminal.Round(float64(to.counts.SentAway-from.counts.SentAway)/seconds, 1)
-	r.Elections = to.term - from.term
-	if from.usage && to.usage && tasks > 0 {
-		own := to.self.CPU - from.self.CPU
+	r.Elections = to.Term - from.Term
+	if from.Usage && to.Usage && tasks > 0 {
+		own := to.Self.CPU - from.Self.CPU
 		all := own
-		for i := range to.nodes {
-			all += to.nodes[i].CPU - from.nodes[i].CPU
-			r.RSS = append(r.RSS, to.nodes[i].Resident/1e6)
+		for i := range to.Nodes {
+			all += to.Nodes[i].CPU - from.Nodes[i].CPU
+			r.RSS = append(r.RSS, to.Nodes[i].Resident/1e6)
 		}
-		r.CPU, r.LoadCPU = pointer(float64(all.Microseconds())/tasks), pointer(float64(own.Microseconds())/tasks)
-		r.Steal = pointer(system.StealPercent(from.machine, to.machine))
-		r.OthersCPU = pointer(max(0, system.BusyPercent(from.machine, to.machine)-system.PercentOf(all, from.machine, to.machine)))
+		r.CPU = figures.Optional(float64(all.Microseconds()) / tasks)
+		r.LoadCPU = figures.Optional(float64(own.Microseconds()) / tasks)
+		r.Steal = figures.Optional(system.StealPercent(from.Machine, to.Machine))
+		r.OthersCPU = figures.Optional(max(0, system.BusyPercent(from.Machine, to.Machine)-system.PercentOf(all, from.Machine, to.Machine)))
 	}
 	for _, p := range b.Coordinators {
 		log, err := fsutil.Size(filepath.Join(b.Dir, p.Name, "raft"))
@@ -357,10 +365,3 @@ func (r *clusterResult) between(b *LoadedCluster, from, to sample) error {
 	}
 	return nil
 }
-
-func pointer(v float64) *float64 {
-	v = terminal.Round(v, 2)
-	return &v
-}
-
-func millis(d time.Duration) float64 { return terminal.Round(float64(d.Microseconds())/1000, 2) }

@@ -21,10 +21,10 @@ type hangingFollower struct {
 
 // addHangingFollower must be called before the coordinators start.
 func addHangingFollower(b *LoadedCluster) (*hangingFollower, error) {
-	if b.flags.Nodes < 3 {
+	if b.Flags.Nodes < 3 {
 		return nil, terminal.Usagef("--freeze needs a majority without the frozen follower; use --nodes 3 or more")
 	}
-	disk, err := b.AddDisk(fmt.Sprintf("n%d", b.flags.Nodes))
+	disk, err := b.AddDisk(fmt.Sprintf("n%d", b.Flags.Nodes))
 	return &hangingFollower{b, disk}, err
 }
 

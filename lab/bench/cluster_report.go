@@ -3,25 +3,12 @@ package bench
 import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/lab/figures"
 )
-
-// maxSteal is the steal, in percent, above which figures do not count.
-const maxSteal = 5
 
 // maxStopped is for how much of the time processors may stand still unmentioned, in percent:
 // when it is more than one in a hundred, p99 is about that.
 const maxStopped = 1
-
-// saySteal tells a person whether the figures count.
-func (b *LoadedCluster) saySteal(percent *float64) {
-	switch {
-	case percent == nil:
-	case *percent > maxSteal:
-		b.Say("  steal                     %.1f %%: the hypervisor took too much CPU time; the figures DO NOT COUNT", *percent)
-	default:
-		b.Say("  steal                     %.1f %%", *percent)
-	}
-}
 
 func (c *benchClusterCommand) report(b *LoadedCluster, r *clusterResult) {
 	if b.JSON {
@@ -53,9 +40,9 @@ func (c *benchClusterCommand) report(b *LoadedCluster, r *clusterResult) {
 	if r.CaughtUp != nil {
 		b.Say("  frozen follower           had all outputs %.0f s after its disk was thawed", *r.CaughtUp)
 	}
-	b.sayAccount()
-	b.saySteal(r.Steal)
-	if r.OthersCPU != nil && *r.OthersCPU > maxSteal {
+	b.SayAccount()
+	figures.SaySteal(b.Terminal, r.Steal)
+	if r.OthersCPU != nil && *r.OthersCPU > figures.MaxSteal {
 		b.Say("  other programs            used %.0f %% of the CPUs: the figures are lower than they could be", *r.OthersCPU)
 	}
 	if r.Stopped > maxStopped {

@@ -22,9 +22,9 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// loadTasks is how many tasks a job has: more than can be handed out, in
+// LoadTasks is how many tasks a job has: more than can be handed out, in
 // whole chunks.
-const loadTasks = 244_140 * 4096
+const LoadTasks = 244_140 * 4096
 
 // More tasks, and more bytes of outputs, than coordinators validate in a second with one processor.
 const (
@@ -36,7 +36,7 @@ const (
 // or with large outputs. Such jobs get enough tasks for the duration of the load, and not many more.
 func tasksOf(jobs int, outputSize int64, load time.Duration) uint64 {
 	if jobs <= 1 && outputSize <= 256<<10 {
-		return loadTasks
+		return LoadTasks
 	}
 	pace := min(loadPace, float64(loadBytePace)/float64(outputSize))
 	return uint64(load.Seconds()*pace*float64(runtime.NumCPU()))/uint64(jobs) + 1
@@ -53,10 +53,10 @@ check: {replicate: %d, max_attempts: 50}
 limits: {work: 1G, memory: 4MiB, output: %dKiB, wall: 10m, deadline: 1d}
 `
 
-// submit publishes the program and submits a job for each project, as publishers' programs
+// Submit publishes the program and submits a job for each project, as publishers' programs
 // would.
-func (b *LoadedCluster) submit(ctx context.Context) error {
-	if b.publisher == nil {
+func (b *LoadedCluster) Submit(ctx context.Context) error {
+	if b.Publisher == nil {
 		p, err := b.connect(b.URLs()) // makes the key
 		if err != nil {
 			return err
@@ -105,12 +105,13 @@ func silent(string, ...any) {}
 
 // connect is the publisher's way to the cluster. It makes the key and the programs if need be.
 func (b *LoadedCluster) connect(servers []string) (*account.Account, error) {
-	if b.publisher == nil {
+	if b.Publisher == nil {
 		err := os.CopyFS(filepath.Join(b.Dir, "examples"), examples.Files())
 		if err != nil {
 			return nil, err
 		}
-		if b.publisher, _, err = identity.LoadOrCreate(filepath.Join(b.Dir, "publisher.key"), identity.Account, crand.Reader); err != nil {
+		b.Publisher, _, err = identity.LoadOrCreate(filepath.Join(b.Dir, "publisher.key"), identity.Account, crand.Reader)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -118,13 +119,13 @@ func (b *LoadedCluster) connect(servers []string) (*account.Account, error) {
 	if err != nil {
 		return nil, err
 	}
-	return account.New(r, b.publisher), nil
+	return account.New(r, b.Publisher), nil
 }
 
 // plan is the job of the first project, with so many tasks.
 func (b *LoadedCluster) plan(ctx context.Context, tasks uint64) (*publisher.Plan, error) {
 	path := filepath.Join(b.Dir, "job.yaml")
-	if err := os.WriteFile(path, fmt.Appendf(nil, loadJob, tasks, b.flags.Replicate, b.outputSize/1024+1), 0o644); err != nil {
+	if err := os.WriteFile(path, fmt.Appendf(nil, loadJob, tasks, b.Flags.Replicate, b.outputSize/1024+1), 0o644); err != nil {
 		return nil, err
 	}
 	file, err := publisher.Load(path)
@@ -133,4 +134,27 @@ func (b *LoadedCluster) plan(ctx context.Context, tasks uint64) (*publisher.Plan
 	}
 	file.Public = !b.private // the benchmarks watch it without a key
 	return file.Plan(ctx)
+}
+
+// TimeSubmission submits one job, and returns how long it took to create its project, publish its program and
+// Submit it.
+func (b *LoadedCluster) TimeSubmission(ctx context.Context, tasks uint64) (took time.Duration, err error) {
+	p, err := b.connect(b.URLs())
+	if err != nil {
+		return 0, err
+	}
+	defer p.Remote.Close()
+	plan, err := b.plan(ctx, tasks)
+	if err != nil {
+		return 0, err
+	}
+	began := time.Now()
+	id, err := p.Submit(ctx, plan, 0, silent)
+	if err != nil {
+		return 0, err
+	}
+	took = time.Since(began)
+	b.Jobs = []task.JobID{id}
+	b.spec = &plan.Spec
+	return took, nil
 }

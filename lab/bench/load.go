@@ -47,7 +47,7 @@ func (f *LoadFlags) check(batch int) error {
 type LoadedCluster struct {
 	*terminal.Terminal
 	*processes.Cluster
-	flags LoadFlags
+	Flags LoadFlags
 	batch int
 	// How many projects have a job, and how many regions hosts declare; 0: one, and none.
 	projects, regions int
@@ -61,16 +61,16 @@ type LoadedCluster struct {
 	Load      *loadgen.Load
 	Jobs      []task.JobID  // one of each project
 	spec      *task.JobSpec // of all of them
-	publisher ed25519.PrivateKey
-	cluster   task.ClusterID
-	opened    task.Millis // cluster time, when it was
+	Publisher ed25519.PrivateKey
+	ID        task.ClusterID
+	Opened    task.Millis // cluster time when the hosts enrolled
 
-	Account  accounting
+	Account  Accounting
 	Problems []string
 }
 
-// accounting is what became of every task, as the last line of --json says it.
-type accounting struct {
+// Accounting is what became of every task, as the last line of --json says it.
+type Accounting struct {
 	Validated uint64            `json:"validated"` // tasks, in the whole run
 	Reports   uint64            `json:"reports"`   // that hosts were told are accepted
 	Lost      uint64            `json:"lost"`
@@ -93,7 +93,7 @@ func NewLoadedCluster(a *terminal.Terminal, flags LoadFlags, batch int) (*Loaded
 	if err != nil {
 		return nil, nil, err
 	}
-	return &LoadedCluster{Terminal: a, Cluster: f, flags: flags, batch: batch, tasks: loadTasks, outputSize: loadgen.DefaultOutputSize}, remove, nil
+	return &LoadedCluster{Terminal: a, Cluster: f, Flags: flags, batch: batch, tasks: LoadTasks, outputSize: loadgen.DefaultOutputSize}, remove, nil
 }
 
 // Prepare starts the coordinators, submits the jobs and enrols the hosts.
@@ -101,25 +101,26 @@ func (b *LoadedCluster) Prepare(ctx context.Context) error {
 	// Hosts that answer at once take a tenth of the CPU. On more processors than that needs they
 	// wake each other's threads, and hold up the coordinators beside them.
 	runtime.GOMAXPROCS(max(1, runtime.NumCPU()/2))
-	b.Say("Starting %s and enrolling %s", terminal.Plural(b.flags.Nodes, "coordinator"), terminal.Plural(b.flags.Hosts, "simulated host"))
-	if err := b.AddCoordinators(ctx, b.flags.Nodes, b.NodeFlags...); err != nil {
+	b.Say("Starting %s and enrolling %s", terminal.Plural(b.Flags.Nodes, "coordinator"), terminal.Plural(b.Flags.Hosts, "simulated host"))
+	if err := b.AddCoordinators(ctx, b.Flags.Nodes, b.NodeFlags...); err != nil {
 		return err
 	}
-	if err := b.submit(ctx); err != nil {
+	if err := b.Submit(ctx); err != nil {
 		return err
 	}
-	return b.enrol(ctx)
+	return b.Enrol(ctx)
 }
 
-// enrol makes the simulated hosts known to the cluster.
-func (b *LoadedCluster) enrol(ctx context.Context) error {
+// Enrol makes the simulated hosts known to the cluster.
+func (b *LoadedCluster) Enrol(ctx context.Context) error {
 	v, err := b.Cluster.View(b.Coordinators[0].URL)
 	if err != nil {
 		return err
 	}
-	b.cluster, b.opened = v.Cluster, v.Time
+	b.ID = v.Cluster
+	b.Opened = v.Time
 	cfg := loadgen.Config{
-		Cluster: v.Cluster, Opened: v.Time, Hosts: b.flags.Hosts, Batch: b.batch, Replicate: b.flags.Replicate, Jobs: b.Jobs, Tasks: b.tasks, Random: crand.Reader,
+		Cluster: v.Cluster, Opened: v.Time, Hosts: b.Flags.Hosts, Batch: b.batch, Replicate: b.Flags.Replicate, Jobs: b.Jobs, Tasks: b.tasks, Random: crand.Reader,
 		OutputSize: func(task.Digest) int { return b.outputSize }, UploadToLeader: b.uploadToLeader,
 	}
 	for i := 0; len(cfg.Regions) < b.regions; i++ {
@@ -188,8 +189,8 @@ const drainLimit = 10 * time.Minute
 // Settle drains the load, waits until everything is released, and accounts for
 // every task.
 func (b *LoadedCluster) Settle(ctx context.Context) error {
-	if all := b.tasks * uint64(len(b.Jobs)*b.flags.Replicate); b.Load.Counts().Handed >= all {
-		b.problem("all tasks were handed out before the load was over: this machine is faster than the bench expects, and the figures are too low")
+	if all := b.tasks * uint64(len(b.Jobs)*b.Flags.Replicate); b.Load.Counts().Handed >= all {
+		b.Problem("all tasks were handed out before the load was over: this machine is faster than the bench expects, and the figures are too low")
 	}
 	b.Say("Draining: reporting all assigned tasks, and waiting for their chunks or jobs to be released")
 	draining, cancel := context.WithTimeoutCause(ctx, drainLimit, fmt.Errorf("the load could not be drained within %s", quantity.DurationText(drainLimit)))
@@ -203,7 +204,7 @@ func (b *LoadedCluster) Settle(ctx context.Context) error {
 		if err := b.WaitFor(ctx, time.Minute, "the last chunk to be released", func() bool {
 			return b.Any(protocol.JobPath(id), &job) == nil && job.Levels[0].Released >= tasks
 		}); err != nil {
-			b.problem("%d tasks of job %s have all their results, but some were not released: %v", tasks, id, err)
+			b.Problem("%d tasks of job %s have all their results, but some were not released: %v", tasks, id, err)
 		}
 	}
 	if err := b.each(ctx, b.publish); err != nil {
@@ -223,7 +224,7 @@ func (b *LoadedCluster) Settle(ctx context.Context) error {
 	}
 	b.Account.Equal, _, err = b.SameState(ctx)
 	if !b.Account.Equal {
-		b.problem("R3: the coordinators' states differ (%v)", err)
+		b.Problem("R3: the coordinators' states differ (%v)", err)
 	}
 	return nil
 }
@@ -260,18 +261,19 @@ func (b *LoadedCluster) audit(tasks uint64) error {
 	}
 	audit.Compare(hosts)
 	if audit.Tasks != all {
-		b.problem("%d tasks were released, want %d", audit.Tasks, all)
+		b.Problem("%d tasks were released, want %d", audit.Tasks, all)
 	}
 	b.Problems = append(b.Problems, audit.Problems...)
 	counts := b.Load.Counts()
-	b.Account = accounting{
+	b.Account = Accounting{
 		Validated: audit.Valid, Reports: audit.Receipts, Lost: audit.Lost, Twice: audit.Twice, Unknown: audit.Unknown, Wrong: audit.Wrong,
 		Extra: audit.Extra, Repeated: counts.Repeated, Others: counts.Others,
 	}
 	return nil
 }
 
-var errNoLeader = errors.New("the cluster has no leader")
+// ErrNoLeader says that no coordinator leads.
+var ErrNoLeader = errors.New("the cluster has no leader")
 
 // Up to this many outputs, and bytes of them, are fetched and compared.
 const (
@@ -294,10 +296,10 @@ func (b *LoadedCluster) verifyOutputs(ctx context.Context, tasks uint64) error {
 		got, err := b.fetch(ctx, protocol.OutputPath(job, 0, index, 0))
 		switch {
 		case err != nil:
-			b.problem("the output of task %d cannot be fetched: %v", index, err)
+			b.Problem("the output of task %d cannot be fetched: %v", index, err)
 			return nil // the others would take as long, each
 		case !bytes.Equal(got, want):
-			b.problem("the output of task %d has %d bytes and begins with %.64q, want %d and %.64q", index, len(got), got, len(want), want)
+			b.Problem("the output of task %d has %d bytes and begins with %.64q, want %d and %.64q", index, len(got), got, len(want), want)
 		default:
 			b.Account.Verified++
 		}
@@ -311,15 +313,15 @@ func (b *LoadedCluster) Ok() bool {
 	return len(b.Problems) == 0 && a.Validated > 0 && a.Lost+a.Twice+a.Unknown+a.Wrong == 0 && a.Verified > 0 && a.Equal
 }
 
-// problem notes what is wrong: the first ones, for one cause can make thousands.
-func (b *LoadedCluster) problem(format string, args ...any) {
+// Problem notes what is wrong: the first ones, for one cause can make thousands.
+func (b *LoadedCluster) Problem(format string, args ...any) {
 	if len(b.Problems) < 20 {
 		b.Problems = append(b.Problems, fmt.Sprintf(format, args...))
 	}
 }
 
-// sayAccount tells a person what became of every task.
-func (b *LoadedCluster) sayAccount() {
+// SayAccount tells a person what became of every task.
+func (b *LoadedCluster) SayAccount() {
 	a := &b.Account
 	b.Say("  tasks validated           %d, by %s", a.Validated, terminal.Plural(a.Reports, "accepted report"))
 	b.Say("  accepted reports lost     %d", a.Lost)

@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/matrix"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/lab/figures"
 	"github.com/sheafgrid/sheaf/lab/kernels"
 )
 
@@ -174,7 +175,7 @@ func (b *matrixBench) addCards(ctx context.Context, r sandbox.Runner) {
 func inTask(r sandbox.Runner, how string) func(context.Context, ...string) (string, time.Duration, error) {
 	module := kernels.Products()
 	return func(ctx context.Context, args ...string) (string, time.Duration, error) {
-		o, err := r.Run(ctx, benchRequest(module, 1<<30, append([]string{how}, args...)...), nil)
+		o, err := r.Run(ctx, Request(module, 1<<30, append([]string{how}, args...)...), nil)
 		if err == nil && (o.Exit != 0 || len(o.Contents) != 1) {
 			err = fmt.Errorf("the task ended with %s", o.Exit)
 		}
@@ -217,7 +218,7 @@ func (t *trial) calibrate(ctx context.Context, length time.Duration) error {
 		}
 		starts = append(starts, float64(took))
 	}
-	t.start = time.Duration(median(starts))
+	t.start = time.Duration(figures.Median(starts))
 	for rounds := 1; ; rounds *= 4 {
 		_, took, err := t.take(ctx, rounds)
 		if err != nil || took > max(length/5, t.start/2) {
@@ -251,13 +252,15 @@ func (b *matrixBench) measure(ctx context.Context, typ matrix.Type, n int) error
 			t.speeds = append(t.speeds, 2*float64(n)*float64(n)*float64(n)*float64(t.rounds)/float64(took))
 		}
 	}
-	figures, speeds := matrixFigures{Type: typ.String(), Size: n, Speeds: map[string]float64{}}, map[string][]float64{}
+	measured, speeds := matrixFigures{Type: typ.String(), Size: n, Speeds: map[string]float64{}}, map[string][]float64{}
 	for _, t := range trials {
-		figures.Speeds[t.name], speeds[t.name] = terminal.Round(median(t.speeds), 1), t.speeds
+		measured.Speeds[t.name] = terminal.Round(figures.Median(t.speeds), 1)
+		speeds[t.name] = t.speeds
 	}
-	figures.VsLoop, figures.VsOpenBLAS = medianRatio(speeds[b.result.Kernels], speeds[loopWay]), medianRatio(speeds[b.result.Kernels], speeds[blasWay])
-	figures.AVX2VsOpenBLAS = medianRatio(speeds[avx2Kernels], speeds[blasAVX2Way])
-	b.result.Products = append(b.result.Products, figures)
+	measured.VsLoop = medianRatio(speeds[b.result.Kernels], speeds[loopWay])
+	measured.VsOpenBLAS = medianRatio(speeds[b.result.Kernels], speeds[blasWay])
+	measured.AVX2VsOpenBLAS = medianRatio(speeds[avx2Kernels], speeds[blasAVX2Way])
+	b.result.Products = append(b.result.Products, measured)
 	return nil
 }
 
@@ -270,5 +273,5 @@ func medianRatio(dividends, divisors []float64) float64 {
 	for i := range ratios {
 		ratios[i] = dividends[i] / divisors[i]
 	}
-	return terminal.Round(median(ratios), 2)
+	return terminal.Round(figures.Median(ratios), 2)
 }

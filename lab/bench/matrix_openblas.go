@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/matrix"
+	"github.com/sheafgrid/sheaf/lab/figures"
 	"github.com/sheafgrid/sheaf/lab/kernels"
 )
 
@@ -66,7 +67,7 @@ func (b *matrixBench) openBLAS(name, program string, env ...string) productWay {
 		if err != nil {
 			return "", 0, fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
 		}
-		return string(out), cpuOf(cmd), nil
+		return string(out), figures.CPUOf(cmd), nil
 	}
 	return productWay{name: name, types: []matrix.Type{matrix.Float32, matrix.Float64}, run: run}
 }

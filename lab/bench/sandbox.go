@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/platform/usage"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/lab/figures"
 	"github.com/sheafgrid/sheaf/lab/kernels"
 	"github.com/sheafgrid/sheaf/lab/system"
 )
@@ -121,7 +122,7 @@ func (c *benchSandboxCommand) Run(a *terminal.Terminal) error {
 		s.engines = slices.DeleteFunc(sandbox.Engines(), func(e sandbox.Engine) bool { return e == sandbox.EngineInterpreter })
 	}
 	from, fromErr := usage.Now()
-	own, began := cpuNow(), time.Now()
+	own, began := figures.OwnCPU(), time.Now()
 	for _, part := range []func(context.Context) error{s.kernels, s.goProgram, s.start, s.memory, s.kill, s.checkpoint} {
 		if err := part(a.Context); err != nil {
 			return err
@@ -130,8 +131,8 @@ func (c *benchSandboxCommand) Run(a *terminal.Terminal) error {
 	r := &s.result
 	r.Seconds, r.OK = terminal.Round(time.Since(began).Seconds(), 1), true
 	if to, err := usage.Now(); errors.Join(err, fromErr) == nil {
-		r.Steal = pointer(system.StealPercent(from, to))
-		r.OthersCPU = pointer(max(0, system.BusyPercent(from, to)-system.PercentOf(cpuNow()-own+s.spent, from, to)))
+		r.Steal = figures.Optional(system.StealPercent(from, to))
+		r.OthersCPU = figures.Optional(max(0, system.BusyPercent(from, to)-system.PercentOf(figures.OwnCPU()-own+s.spent, from, to)))
 	}
 	s.report()
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/lab/figures"
 	"github.com/sheafgrid/sheaf/lab/kernels"
 )
 
@@ -40,9 +41,9 @@ func (s *sandboxBench) goProgram(ctx context.Context) error {
 		return fmt.Errorf("the Go program: %w", err)
 	}
 	s.result.GoVsNative = map[string]float64{}
-	line := fmt.Sprintf("%-9s %s; native %.2f s", partGo, terminal.Plural(rounds, "round"), median(ways[0].full))
+	line := fmt.Sprintf("%-9s %s; native %.2f s", partGo, terminal.Plural(rounds, "round"), figures.Median(ways[0].full))
 	for i, e := range s.engines {
-		line += fmt.Sprintf("; %s %.2f s", e, median(ways[i+1].full))
+		line += fmt.Sprintf("; %s %.2f s", e, figures.Median(ways[i+1].full))
 		ratio := ways[i+1].over(ways[0])
 		if ratio == 0 {
 			s.result.Missing["go_vs_native"] = tooShort
@@ -76,7 +77,7 @@ func (s *sandboxBench) buildGo(ctx context.Context) (native string, module []byt
 		if err != nil {
 			return "", nil, fmt.Sprintf("go build failed: %s: %.500s", err, bytes.TrimSpace(out))
 		}
-		s.spent += cpuOf(cmd)
+		s.spent += figures.CPUOf(cmd)
 	}
 	module, err := os.ReadFile(native + ".wasm")
 	if err != nil {

@@ -10,12 +10,13 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/lab/figures"
 	"github.com/sheafgrid/sheaf/lab/kernels"
 )
 
 // guest asks for a run of kernels.Guest that holds some MiB of memory.
 func guest(what string, holds uint64) sandbox.Request {
-	return benchRequest(kernels.Guest(), (holds+16)<<20, what, strconv.FormatUint(holds, 10))
+	return Request(kernels.Guest(), (holds+16)<<20, what, strconv.FormatUint(holds, 10))
 }
 
 // run runs a guest to its end with the first engine. Its machine code is kept.
@@ -44,11 +45,12 @@ func (s *sandboxBench) start(ctx context.Context) error {
 			return fmt.Errorf("starting a program: %w", err)
 		}
 		if i > 0 {
-			took, cpu = append(took, millis(time.Since(began))), append(cpu, millis(o.CPU))
+			took, cpu = append(took, figures.Millis(time.Since(began))), append(cpu, figures.Millis(o.CPU))
 		}
 	}
-	s.result.Start, s.result.StartCPU = pointer(median(took)), pointer(median(cpu))
-	s.Say("start     %.1f ms, including %.1f ms of CPU time in the sandbox process", median(took), median(cpu))
+	s.result.Start = figures.Optional(figures.Median(took))
+	s.result.StartCPU = figures.Optional(figures.Median(cpu))
+	s.Say("start     %.1f ms, including %.1f ms of CPU time in the sandbox process", figures.Median(took), figures.Median(cpu))
 	return nil
 }
 
@@ -67,7 +69,7 @@ func (s *sandboxBench) memory(ctx context.Context) error {
 		s.result.Missing["memory_ratio"] = "this system does not report the memory use of a process"
 		return nil
 	}
-	s.result.Memory = pointer(float64(o.Resident) / (heldMemory << 20))
+	s.result.Memory = figures.Optional(float64(o.Resident) / (heldMemory << 20))
 	s.Say("memory    %s for a program that holds %d MiB", quantity.BytesText(int64(o.Resident)), heldMemory)
 	return nil
 }
@@ -91,7 +93,7 @@ func (s *sandboxBench) kill(ctx context.Context) error {
 		s.Say("kill      %s: %s, with %d MiB", quantity.DurationText(took), h.what, h.holds)
 		worst = max(worst, took)
 	}
-	s.result.Kill = pointer(millis(worst))
+	s.result.Kill = figures.Optional(figures.Millis(worst))
 	return nil
 }
 
@@ -127,10 +129,10 @@ func (s *sandboxBench) checkpoint(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("saving a checkpoint: %w", err)
 		}
-		took = append(took, millis(one))
+		took = append(took, figures.Millis(one))
 	}
-	s.result.Checkpoint = pointer(median(took))
-	s.Say("checkpoint %.1f ms", median(took))
+	s.result.Checkpoint = figures.Optional(figures.Median(took))
+	s.Say("checkpoint %.1f ms", figures.Median(took))
 	return nil
 }
 
@@ -141,7 +143,7 @@ func (s *sandboxBench) checkpointOne(ctx context.Context, path string) (time.Dur
 	defer cancel()
 	var began time.Time
 	took := time.Duration(0)
-	q := benchRequest(kernels.State(), 80<<20)
+	q := Request(kernels.State(), 80<<20)
 	q.Checkpoint = &sandbox.Checkpoint{
 		Path: path, Every: 100 * time.Millisecond,
 		Room: func(int64) bool {

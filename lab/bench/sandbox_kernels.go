@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/lab/figures"
 	"github.com/sheafgrid/sheaf/lab/kernels"
 	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/task"
@@ -78,12 +78,8 @@ func (s *sandboxBench) compile(ctx context.Context, k kernels.Kernel) (program s
 	if err != nil {
 		return "", fmt.Errorf("%s cannot compile the kernel %s: %w: %.500s", r.Compiler, k.Name, err, out)
 	}
-	s.spent += cpuOf(cmd)
+	s.spent += figures.CPUOf(cmd)
 	return program, nil
-}
-
-func cpuOf(cmd *exec.Cmd) time.Duration {
-	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 }
 
 // way is one way to run a kernel, and the CPU times that it took.
@@ -109,13 +105,13 @@ func (w *way) measure(ctx context.Context, rounds uint64) (digest string, err er
 func (w *way) over(other *way) float64 {
 	ratios := make([]float64, len(w.full))
 	for i := range ratios {
-		mine, others := w.full[i]-median(w.empty), other.full[i]-median(other.empty)
-		if mine < median(w.empty)/4 || others < median(other.empty)/4 {
+		mine, others := w.full[i]-figures.Median(w.empty), other.full[i]-figures.Median(other.empty)
+		if mine < figures.Median(w.empty)/4 || others < figures.Median(other.empty)/4 {
 			return 0
 		}
 		ratios[i] = mine / others
 	}
-	return terminal.Round(median(ratios), 3)
+	return terminal.Round(figures.Median(ratios), 3)
 }
 
 // kernel runs one kernel in all ways, in turns.
@@ -162,11 +158,11 @@ func (s *sandboxBench) tell(k kernels.Kernel, rounds uint64, ways []*way, native
 	var base *way
 	if native {
 		base, ways = ways[0], ways[1:]
-		line += fmt.Sprintf("; native %.2f s", median(base.full))
+		line += fmt.Sprintf("; native %.2f s", figures.Median(base.full))
 	}
 	for i, e := range s.engines {
 		rewritten, plain := ways[2*i], ways[2*i+1]
-		line += fmt.Sprintf("; %s %.2f s", e, median(rewritten.full))
+		line += fmt.Sprintf("; %s %.2f s", e, figures.Median(rewritten.full))
 		if native {
 			line += s.keep(s.result.VsNative, e, k, rewritten.over(base), "native")
 		}
@@ -179,15 +175,15 @@ func (s *sandboxBench) tell(k kernels.Kernel, rounds uint64, ways []*way, native
 const tooShort = "the run was too short to distinguish from startup time; increase --seconds"
 
 // keep keeps a figure, if there is one, and returns it for people.
-func (s *sandboxBench) keep(figures map[string]map[string]float64, e sandbox.Engine, k kernels.Kernel, ratio float64, than string) string {
+func (s *sandboxBench) keep(measured map[string]map[string]float64, e sandbox.Engine, k kernels.Kernel, ratio float64, than string) string {
 	if ratio == 0 {
 		s.result.Missing[k.Name] = tooShort
 		return ""
 	}
-	if figures[e.String()] == nil {
-		figures[e.String()] = map[string]float64{}
+	if measured[e.String()] == nil {
+		measured[e.String()] = map[string]float64{}
 	}
-	figures[e.String()][k.Name] = ratio
+	measured[e.String()][k.Name] = ratio
 	return fmt.Sprintf(", %.2f times %s", ratio, than)
 }
 
@@ -205,15 +201,15 @@ func (s *sandboxBench) native(program string) func(context.Context, uint64) (str
 		if err := cmd.Wait(); err != nil {
 			return "", 0, fmt.Errorf("natively: %w", err)
 		}
-		s.spent += cpuOf(cmd)
-		return strings.TrimSpace(out.String()), cpuOf(cmd), nil
+		s.spent += figures.CPUOf(cmd)
+		return strings.TrimSpace(out.String()), figures.CPUOf(cmd), nil
 	}
 }
 
 // sandboxed runs a module.
 func (s *sandboxBench) sandboxed(r sandbox.Runner, module []byte) func(context.Context, uint64) (string, time.Duration, error) {
 	return func(ctx context.Context, rounds uint64) (string, time.Duration, error) {
-		q := benchRequest(module, 64<<20, strconv.FormatUint(rounds, 10))
+		q := Request(module, 64<<20, strconv.FormatUint(rounds, 10))
 		o, err := r.Run(ctx, q, nil)
 		if err == nil && (o.Exit != 0 || len(o.Contents) != 1) {
 			err = fmt.Errorf("%s with %s", o.Exit, terminal.Plural(len(o.Outputs), "output"))
@@ -226,8 +222,8 @@ func (s *sandboxBench) sandboxed(r sandbox.Runner, module []byte) func(context.C
 	}
 }
 
-// benchRequest asks for a run that nothing but its memory limits.
-func benchRequest(module []byte, memory uint64, args ...string) sandbox.Request {
+// Request asks for a run that nothing but its memory limits.
+func Request(module []byte, memory uint64, args ...string) sandbox.Request {
 	return sandbox.Request{
 		Module: module, Meter: wasm.MatrixMeter, Args: args,
 		Limits: task.Limits{Work: task.MaxWork, Memory: memory, Output: 16 << 20, Wall: task.MaxDeadline},
@@ -235,20 +231,27 @@ func benchRequest(module []byte, memory uint64, args ...string) sandbox.Request 
 }
 
 // means are the geometric means of each engine's figures.
-func means(figures map[string]map[string]float64) map[string]float64 {
+func means(measured map[string]map[string]float64) map[string]float64 {
 	all := map[string]float64{}
-	for engine, list := range figures {
+	for engine, list := range measured {
 		if len(list) > 0 {
-			all[engine] = terminal.Round(geomean(list), 3)
+			all[engine] = terminal.Round(figures.Geomean(list), 3)
 		}
 	}
 	return all
 }
 
-func geomean(figures map[string]float64) float64 {
-	sum := 0.0
-	for _, v := range figures {
-		sum += math.Log(v)
+// RoundsFor returns how many rounds of a kernel take the time d in the sandbox on this machine, without its start.
+func RoundsFor(ctx context.Context, k kernels.Kernel, d time.Duration) (uint64, error) {
+	command, err := sandbox.ChildCommand()
+	if err != nil {
+		return 0, err
 	}
-	return math.Exp(sum / float64(len(figures)))
+	run := new(sandboxBench).sandboxed(sandbox.Runner{Command: command, Eager: true}, k.Module())
+	_, start, err := run(ctx, 0)
+	if err != nil {
+		return 0, err
+	}
+	_, whole, err := run(ctx, k.PerSecond)
+	return k.PerSecond*uint64(d)/uint64(max(whole-start, 5*time.Millisecond)) + 1, err
 }

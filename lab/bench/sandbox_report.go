@@ -7,27 +7,28 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/lab/figures"
 	"github.com/sheafgrid/sheaf/lab/kernels"
 )
 
-// figures are those that were measured, beside what is wanted of a sandbox.
-func (r *sandboxResult) figures(engines []sandbox.Engine) []wanted {
-	var list []wanted
+// targets are the figures that were measured, beside what is wanted of a sandbox.
+func (r *sandboxResult) targets(engines []sandbox.Engine) []figures.Target {
+	var list []figures.Target
 	for _, e := range engines {
 		atMost, aim := 3.4, 2.9
 		if e != sandbox.EngineCompiler {
 			atMost, aim = 1.7, 1.4
 		}
 		if v, ok := r.Geomean[e.String()]; ok {
-			list = append(list, wanted{"geomean", fmt.Sprintf("CPU time with %s, relative to native", e), "times", v, atMost, aim})
+			list = append(list, figures.NewTarget("geomean", fmt.Sprintf("CPU time with %s, relative to native", e), "times", v, atMost, aim))
 		}
 		if v, ok := r.RewriteCost[e.String()]; ok {
-			list = append(list, wanted{"rewrite_cost", fmt.Sprintf("CPU time with %s, relative to unmetered", e), "times", v, 1.25, 1.10})
+			list = append(list, figures.NewTarget("rewrite_cost", fmt.Sprintf("CPU time with %s, relative to unmetered", e), "times", v, 1.25, 1.10))
 		}
 	}
 	add := func(name, what, unit string, got *float64, atMost, aim float64) {
 		if got != nil {
-			list = append(list, wanted{name, what, unit, *got, atMost, aim})
+			list = append(list, figures.NewTarget(name, what, unit, *got, atMost, aim))
 		}
 	}
 	add("start_ms", "start a program, including its process", "ms", r.Start, 40, 15)
@@ -40,14 +41,14 @@ func (r *sandboxResult) figures(engines []sandbox.Engine) []wanted {
 // report prints the result: for people as tables.
 func (s *sandboxBench) report() {
 	r := &s.result
-	r.Missed = missed(r.figures(s.engines))
+	r.Missed = figures.Missed(r.targets(s.engines))
 	if s.JSON {
 		s.Print(r)
 		return
 	}
 	s.Say("")
-	if list := r.figures(s.engines); len(list) > 0 {
-		judgeFigures(s.Terminal, list)
+	if list := r.targets(s.engines); len(list) > 0 {
+		figures.PrintTargets(s.Terminal, list)
 	}
 	if len(r.VsNative) > 0 || len(r.RewriteEach) > 0 {
 		s.Say("")
@@ -63,10 +64,10 @@ func (s *sandboxBench) report() {
 			s.Say("%s is missing: %s.", field, r.Missing[field])
 		}
 	}
-	if value(r.OthersCPU) > maxSteal {
+	if figures.OrZero(r.OthersCPU) > figures.MaxSteal {
 		s.Say("Other programs used %.0f %% of the CPUs, so these timings may be inflated.", *r.OthersCPU)
 	}
-	sayStolen(s.Terminal, r.Steal)
+	figures.SaySteal(s.Terminal, r.Steal)
 }
 
 // kernelTable shows what each kernel costs with each engine.
@@ -79,9 +80,9 @@ func (s *sandboxBench) kernelTable() {
 	for _, k := range kernels.All() {
 		row := []string{k.Name, k.What}
 		for _, e := range s.engines {
-			for _, figures := range []map[string]map[string]float64{s.result.VsNative, s.result.RewriteEach} {
+			for _, measured := range []map[string]map[string]float64{s.result.VsNative, s.result.RewriteEach} {
 				text := ""
-				if v, ok := figures[e.String()][k.Name]; ok {
+				if v, ok := measured[e.String()][k.Name]; ok {
 					text = fmt.Sprintf("%.2f", v)
 				}
 				row = append(row, text)

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sheafgrid/sheaf/lab/figures"
 	"github.com/sheafgrid/sheaf/lab/kernels"
 )
 
@@ -48,7 +49,7 @@ func TestKernelsUnderWine(t *testing.T) {
 		}
 		ratios[k.Name] = windows.over(linux)
 		t.Logf("%-9s %.3f   Linux %.2f s (startup %.2f), Wine %.2f s (startup %.2f)", k.Name, ratios[k.Name],
-			median(linux.full), median(linux.empty), median(windows.full), median(windows.empty))
+			figures.Median(linux.full), figures.Median(linux.empty), figures.Median(windows.full), figures.Median(windows.empty))
 		if ratios[k.Name] == 0 {
 			t.Fatal("the run was too short to distinguish from startup time")
 		}
@@ -69,7 +70,7 @@ func taskRun(k kernels.Kernel, sheaf ...string) *way {
 		if err != nil {
 			return "", 0, fmt.Errorf("%s: %w", cmd, err)
 		}
-		cpu := cpuOf(cmd)
+		cpu := figures.CPUOf(cmd)
 		for !errors.Is(err, unix.ECHILD) {
 			var adopted unix.Rusage
 			_, err = unix.Wait4(-1, nil, 0, &adopted)

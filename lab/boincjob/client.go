@@ -18,6 +18,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/boinc/formats"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -56,7 +57,7 @@ func (c *Client) url() string { return "http://" + c.address.Addr().String() + "
 func (c *Client) attach(ctx context.Context) error {
 	name := strings.ReplaceAll(c.address.Addr().String(), ":", "_")
 	c.project = filepath.Join(c.dir, "projects", name)
-	self, err := os.Executable()
+	self, err := processes.Program(ctx)
 	if err != nil {
 		return err
 	}

@@ -178,7 +178,7 @@ func TestCopiedResultsCountAgainstTheQuota(t *testing.T) {
 
 func TestOlderClustersRefuseInputColumns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.NewLegacy(t, 1)
+		c := coordinatortest.NewAt(t, 1, 3)
 		defer c.Stop()
 		p := c.NewPublisher(1, program(t))
 		if err := p.Upload(protocol.PathBlobs, []byte("a file")); err != nil {

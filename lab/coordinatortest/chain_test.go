@@ -236,26 +236,27 @@ func TestInputsOfStepsThatWaitAreKept(t *testing.T) {
 	})
 }
 
-// Four hosts get some wrong results through a bound, and are found out in another job, when the chain has gone on.
+// A referee refutes a released result when the chain has gone on.
 func TestACorrectionMarksWhatFollowed(t *testing.T) {
 	needsLong(t)
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.NewLegacy(t, 1)
+		c := coordinatortest.New(t, 1)
 		defer c.Stop()
 		p := c.NewPublisher(1, program(t))
 		sweep := step(t, "sweep", "sleep", "sum", 0)
-		sweep.Job.Split.Range.To, sweep.Job.Reduce.FanIn = 2*state.ChunkTasks, 4096
-		sweep.Job.Check = task.Check{Replicate: 1, MaxAttempts: 20, Bound: task.MaxBound}
+		sweep.Job.Split.Range.To, sweep.Job.Reduce.FanIn = 100, 4096
+		sweep.Job.Check = task.Check{Replicate: 1, MaxAttempts: 20}
 		var hosts []*coordinatortest.Host
+		const lie = 7 // the task of the sweep
+		truth := ""
 		for i := range 9 {
-			lied := false // once, which is seldom found
 			hosts = append(hosts, c.NewHost(10+i, func(k *task.Task) (task.Exit, map[string]string) {
-				ordinary := len(k.Args) == 2 && k.Args[1] == fmt.Sprint(k.Index)
-				if i < 4 && ordinary && (k.Args[0] == "sleep" && k.Index > 6000 && !lied || k.Args[0] == "wake" && k.Index > 10) {
-					lied = true
-					return 0, map[string]string{task.OutputStdout: fmt.Sprintf("trust me, %d\n", i)}
+				printed := fmt.Sprint(k.Args, sumOf(k.Inputs))
+				if truth == "" && slices.Equal(k.Args, []string{"sleep", fmt.Sprint(lie)}) {
+					truth = printed
+					printed = "trust me"
 				}
-				return 0, map[string]string{task.OutputStdout: fmt.Sprint(k.Args, sumOf(k.Inputs))}
+				return 0, map[string]string{task.OutputStdout: printed}
 			}))
 		}
 		call := func(until func() bool) {
@@ -279,10 +280,12 @@ func TestACorrectionMarksWhatFollowed(t *testing.T) {
 		endless.After = []task.Link{{Name: "train", Job: first.Chain.Steps[1].Rounds[1].Job}}
 		running := p.SubmitChain(endless)
 
-		wake := sweep.Job
-		wake.Args, wake.Split.Range.To, wake.Reduce = []string{"wake", "{from}"}, 200, nil
-		finish(p.Submit(&wake))
-		time.Sleep(2 * time.Hour)
+		swept := first.Chain.Steps[0].Rounds[0].Job
+		p.Refute(swept, lie, truth)
+		call(func() bool {
+			p.ConfirmCorrections(swept)
+			return c.Job(swept).Errata == 2 // of the task, and of the reduction
+		})
 		if v := finish(running); v.State != "stopped" || !strings.Contains(v.WaitsFor, "corrected") {
 			t.Errorf("what still ran is %s: %s", v.State, v.WaitsFor)
 		}
@@ -290,8 +293,8 @@ func TestACorrectionMarksWhatFollowed(t *testing.T) {
 			t.Errorf("%d errata have marked %d jobs, want both rounds", v.Errata, v.Chain.Marked)
 		}
 		again := finish(p.SubmitChain(steps...))
-		if again.State != "done" || again.Chain.Reused != 2 || again.Chain.Marked != 0 || again.ResultRoot == first.ResultRoot {
-			t.Errorf("submitted again it is %s with %+v, want the rounds computed anew", again.State, again.Chain)
+		if again.State != "done" || again.Chain.Reused != 1 || again.Chain.Marked != 0 || again.ResultRoot == first.ResultRoot {
+			t.Errorf("submitted again it is %s with %+v, want the sweep and the rounds computed anew", again.State, again.Chain)
 		}
 		c.Check()
 	})

@@ -94,10 +94,24 @@ func New(tb testing.TB, n int) *Cluster {
 	return NewOn(tb, n, nil)
 }
 
-// NewLegacy is New for a cluster that stays at version 3, so that its jobs go by the legacy rules.
-func NewLegacy(tb testing.TB, n int) *Cluster {
+// NewAt is New for a cluster that stays at an older version, as it does until its last node is upgraded.
+func NewAt(tb testing.TB, n int, version uint16) *Cluster {
 	tb.Helper()
-	return NewOf(tb, n, func(p *coordinator.Parts) { p.Newest = 3 })
+	return NewOf(tb, n, func(p *coordinator.Parts) { p.Newest = version })
+}
+
+// Upgrade restarts the nodes of a cluster from NewAt, and waits for the newest version.
+func (c *Cluster) Upgrade() {
+	c.TB.Helper()
+	c.change = nil
+	for _, n := range c.Nodes {
+		c.Kill(n)
+		c.Start(n)
+	}
+	c.WaitFor("the newest version", func() (raised bool) {
+		c.Leader().State(func(s *state.State) { raised = s.Version() == state.Newest })
+		return raised
+	})
 }
 
 // NewOn is New on a network.

@@ -40,19 +40,15 @@ func measurer(name string, compare task.Digest, texts map[task.Digest]string, li
 	}
 }
 
-// Results with other bytes are equal where a program says so, be it with a number of hosts
-// for each task or with a bound. A liar's are not. Leaders that die change nothing.
+// Results with other bytes are equal where a program says so.
+// A liar's are not. Leaders that die change nothing.
 func TestResultsThatAProgramCompares(t *testing.T) {
 	for name, check := range map[string]task.Check{
-		"two hosts each": {Replicate: 2, MaxAttempts: 16}, "three": {Replicate: 3, MaxAttempts: 16}, "a bound": {Replicate: 1, MaxAttempts: 16, Bound: task.MaxBound},
+		"two hosts each": {Replicate: 2, MaxAttempts: 16}, "three": {Replicate: 3, MaxAttempts: 16},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				newCluster := coordinatortest.New
-				if check.Bound > 0 { // without a referee, only the legacy rules withdraw a liar's unchecked results
-					newCluster = coordinatortest.NewLegacy
-				}
-				c := newCluster(t, 3)
+				c := coordinatortest.New(t, 3)
 				defer c.Stop()
 				p := c.NewPublisher(1, program(t), numeric.Program())
 				s := spec(t, 150, 1)

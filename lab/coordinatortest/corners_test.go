@@ -198,24 +198,6 @@ func TestJobWaitsForAsManyAccountsAsDecide(t *testing.T) {
 	})
 }
 
-// Under the legacy rules, with a bound one account cannot end a job: somebody else has to check.
-func TestJobWithABoundWaitsForASecondAccount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.NewLegacy(t, 1)
-		defer c.Stop()
-		p := c.NewPublisher(1, program(t))
-		s := spec(t, 1000, 1)
-		s.Check.Bound = 1_000_000
-		id := p.Submit(s)
-		for i, want := range []string{"No volunteer has joined", "checked by a second account, but only 1 volunteer account has joined", "waiting for an online volunteer who"} {
-			if got := c.Job(id).WaitsFor; !strings.Contains(got, want) {
-				t.Errorf("with %d hosts it waits for %q, want %q", i, got, want)
-			}
-			c.NewHost(i, honest).Contact(0)
-		}
-	})
-}
-
 // Whoever comes along with a new key each time, and achieves nothing, leaves
 // nothing behind.
 func TestStrangersDoNotGrowTheState(t *testing.T) {

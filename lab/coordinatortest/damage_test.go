@@ -160,7 +160,7 @@ func TestALossEndsWithItsJob(t *testing.T) {
 
 func TestALostSheafHoldsUpNoOtherErrata(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.NewLegacy(t, 1)
+		c := coordinatortest.New(t, 1)
 		defer c.Stop()
 		p, node := c.NewPublisher(1, program(t)), c.Nodes[0]
 		var hosts []*coordinatortest.Host
@@ -183,11 +183,11 @@ func TestALostSheafHoldsUpNoOtherErrata(t *testing.T) {
 		}
 		c.Start(node)
 
-		// Once a liar is caught, the program's earlier results are searched again.
-		liar := c.NewHost(9, func(*task.Task) (task.Exit, map[string]string) { return 0, map[string]string{"stdout": "a lie"} })
-		finish(40, append(hosts, liar)...)
-		time.Sleep(time.Hour + time.Minute)
 		later := finish(50, hosts...)
+		for i, id := range []task.JobID{damaged, later} { // as after a referee's ruling on a final result
+			q := state.Request{Key: p.Public(), Session: 99, Opened: c.Leader().Node.Now(), Number: uint64(i + 1)}
+			propose(t, c, &state.Rule{Request: q, Rule: protocol.Rule{Job: id}, Final: []state.FinalResult{{Index: 0}}})
+		}
 		time.Sleep(time.Minute)
 		c.Leader().State(func(s *state.State) {
 			n, _ := s.JobByID(later)

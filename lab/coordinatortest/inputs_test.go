@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/backup/backupfile"
-	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/lab/slow"
@@ -73,7 +72,7 @@ func TestLargeInputsStayWithTheResults(t *testing.T) {
 func TestInputsThatAnEarlierReleaseDeletedAreNoDamage(t *testing.T) {
 	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.NewOf(t, 1, func(p *coordinator.Parts) { p.Newest = 4 })
+		c := coordinatortest.NewAt(t, 1, 4)
 		defer c.Stop()
 		p := c.NewPublisher(1, program(t))
 		_, blobs := finishWithLargeInputs(t, c, p)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
@@ -64,61 +63,73 @@ func openProof(proof []byte, logKey string) ([]byte, error) {
 	return p.Entry, nil
 }
 
-// Whoever has fetched a job with a bound draws the lots again by which its results
-// were checked, once their key is public. That waits for another job that drew with
-// it; but no job is drawn for with one key for longer than a day.
-func TestT4LotsAreDrawnAgain(t *testing.T) {
+// propose puts commands through the log behind the back of the leader's loops.
+func propose(t *testing.T, c *coordinatortest.Cluster, commands ...state.Command) {
+	t.Helper()
+	for _, command := range commands {
+		if r, err := c.Leader().Node.Propose(t.Context(), command); err != nil || r.Answer.Error != nil {
+			t.Fatalf("%T: %v, %v", command, err, r.Answer.Error)
+		}
+	}
+}
+
+// assignAsBefore gives a host the first tasks of a stage, as the leader of an earlier release would.
+func assignAsBefore(t *testing.T, c *coordinatortest.Cluster, h *coordinatortest.Host, stage task.StageID, tasks uint64) {
+	t.Helper()
+	e, _ := h.Prepare(0)
+	x := &state.Exchange{Request: state.RequestOf(e)}
+	for i := range tasks {
+		x.Assign = append(x.Assign, state.Assignment{Stage: stage, Index: i})
+	}
+	propose(t, c, x)
+	h.Finish(h.Send(e), nil) // a repeated request gets the same answer
+}
+
+// An old job with a bound waits for the last node's upgrade, and then ends without losing a result. That publishes the
+// lottery key, with which anybody can draw the lots of an old job that had ended.
+func TestOldJobsGoOnAfterTheUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.NewLegacy(t, 3)
+		const tasks = 20
+		c := coordinatortest.NewAt(t, 3, 3)
 		defer c.Stop()
 		p := c.NewPublisher(1, program(t))
-		bounded := func(tasks int64) task.JobID {
-			s := spec(t, tasks, 1)
-			s.Check.Bound = task.MaxBound
-			return p.Submit(s)
+		s := spec(t, tasks, 1)
+		s.Check.Bound = task.MaxBound
+		halfway, ended := p.Submit(s), p.Submit(s)
+		hosts := []*coordinatortest.Host{c.NewHost(1, honest), c.NewHost(2, honest)}
+		assignAsBefore(t, c, hosts[0], 1, tasks/2)
+		if r := hosts[0].Contact(8); len(r.Attempts) > 0 || len(hosts[0].Acked) != tasks/2 {
+			t.Fatalf("before the upgrade, %d tasks were handed out and %d results recorded", len(r.Attempts), len(hosts[0].Acked))
 		}
-		epoch := func() (number uint32) {
-			c.Leader().State(func(s *state.State) { number, _ = s.Epochs.Present() })
-			return number
+		for round := range 20 {
+			assignAsBefore(t, c, hosts[round%2], 2, tasks)
+			hosts[round%2].Contact(0)
+			propose(t, c, &state.Raise{Stage: 2, Chunks: []uint64{0}}, &state.Redraw{Stage: 2}, &state.Release{Stage: 2})
 		}
-		var hosts []*coordinatortest.Host
-		for i := range 6 {
-			hosts = append(hosts, c.NewHost(i+1, honest))
-		}
-		slow := bounded(1000)
-		hosts[0].Contact(4)
-		hosts[0].Contact(0)
-
-		const tasks = 200
-		id := bounded(tasks)
-		work(t, c, id, hosts, nil)
-		sealed := func() bool { return c.Job(id).Levels[0].Sealed == tasks }
-		c.WaitFor("the sheaf", sealed)
-		dir := filepath.Join(t.TempDir(), "results")
-		expect := func(lots, waiting uint64) {
+		verify := func(id task.JobID, lots, waiting uint64) {
 			t.Helper()
+			c.WaitFor("the sheaf", func() bool { return c.Job(id).Levels[0].Sealed == tasks })
+			dir := filepath.Join(t.TempDir(), "results")
 			if _, err := publisher.Fetch(t.Context(), fetched{c}, id, dir, publisher.FetchOptions{}); err != nil {
 				t.Fatal(err)
 			}
 			r, err := publisher.Verify(t.Context(), dir, publisher.VerifyOptions{OpenProof: openProof})
-			if err != nil || r.Lots != lots || r.Waiting != waiting || r.Checked < 10 || r.Checked >= tasks {
-				t.Errorf("of %d lots %d were drawn again, %d wait, %d results were checked, %v; want %d and %d, and some", tasks, r.Lots, r.Waiting, r.Checked, err, lots, waiting)
+			if err != nil || r.Lots != lots || r.Waiting != waiting {
+				t.Errorf("%d lots were drawn again, and %d wait; want %d and %d: %v", r.Lots, r.Waiting, lots, waiting, err)
 			}
 		}
-		expect(0, tasks)
-		if got := epoch(); got != 1 {
-			t.Errorf("it is epoch %d, want 1 for a day", got)
+		verify(ended, 0, tasks)
+		if v := c.Job(halfway); !strings.Contains(v.WaitsFor, "once all coordinators have been upgraded") {
+			t.Errorf("the job is %s: %s", v.State, v.WaitsFor)
 		}
-		c.Skip(25 * time.Hour)
-		c.WaitFor("the next epoch", func() bool { return epoch() == 2 })
-		expect(0, tasks)
-		if r := p.Do(protocol.PurposeCancel, protocol.Cancel{Job: slow}); r.Error != nil {
-			t.Fatal(r.Error)
+
+		c.Upgrade()
+		verify(ended, tasks, 0)
+		work(t, c, halfway, hosts, nil)
+		verify(halfway, 0, 0)
+		if lost, twice, err := c.Lost(halfway, hosts...); lost+twice > 0 || err != nil {
+			t.Errorf("%d results were lost, and %d counted twice: %v", lost, twice, err)
 		}
-		c.WaitFor("the key", func() (told bool) {
-			c.Leader().State(func(s *state.State) { _, told = s.Epochs.Told(1) })
-			return told
-		})
-		expect(tasks, 0)
+		c.Check()
 	})
 }

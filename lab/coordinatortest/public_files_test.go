@@ -20,7 +20,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/coordinator/inventory"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
@@ -157,25 +156,25 @@ func TestA1ListingAFileAsPublicIsNoPermission(t *testing.T) {
 	})
 }
 
-// withoutPublicFiles hides that feature from a cluster's description.
-type withoutPublicFiles struct{ http.RoundTripper }
+// asVersion4 hides the field that coordinators of version 4 lack in a cluster's description.
+type asVersion4 struct{ http.RoundTripper }
 
-func (w withoutPublicFiles) RoundTrip(r *http.Request) (*http.Response, error) {
+func (w asVersion4) RoundTrip(r *http.Request) (*http.Response, error) {
 	res, err := w.RoundTripper.RoundTrip(r)
 	if err != nil {
 		return nil, err
 	}
 	body, err := io.ReadAll(res.Body)
-	res.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte("supports_public_files"), []byte("supports_unknown_item"))))
+	res.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte("supported_version"), []byte("something_unknown"))))
 	return res, err
 }
 
 func TestAnOlderClusterGetsAllFilesPrivately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.NewOf(t, 1, func(p *coordinator.Parts) { p.Newest = 4 })
+		c := coordinatortest.NewAt(t, 1, 4)
 		defer c.Stop()
 		a, log := connectAs(t, c, c.NewParty(1))
-		log.RoundTripper = withoutPublicFiles{log.RoundTripper}
+		log.RoundTripper = asVersion4{log.RoundTripper}
 		p := planWithModel(t, "own")
 		if _, err := a.Submit(t.Context(), p, 0, t.Logf); err != nil {
 			t.Fatal(err)

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/lab/coordinatortest"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -41,7 +40,7 @@ func TestAHostCannotReportWhatAnotherHasUploaded(t *testing.T) {
 // Nodes of the last release store no receipts for such a job, and may take uploads until the upgrade ends.
 func TestAnUploadWithoutAReceiptSurvivesTheUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinatortest.NewOf(t, 1, func(p *coordinator.Parts) { p.Newest = 4 })
+		c := coordinatortest.NewAt(t, 1, 4)
 		defer c.Stop()
 		j := newBulkyJob(t, c, c.NewPublisher(1, program(t)), 1)
 		c.Nodes[0].PutBack(j.output)

@@ -95,7 +95,7 @@ func TestChainDoesNotReuseRoundsOfARemovedSite(t *testing.T) {
 			t.Fatal(err)
 		}
 		dir := t.TempDir()
-		if _, err := publisher.FetchChain(t.Context(), fetched{c}, &first, chain, dir, publisher.FetchOptions{}, func(_, _ uint64) {}); err != nil {
+		if _, err := publisher.FetchChain(t.Context(), fetched{c}, &first, chain, dir, publisher.FetchOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		report, err := publisher.VerifyChain(t.Context(), dir, publisher.VerifyOptions{})

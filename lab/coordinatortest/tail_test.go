@@ -117,3 +117,31 @@ func TestAJobSaysForWhomItWaits(t *testing.T) {
 		}
 	})
 }
+
+func TestAJobSaysThatVolunteersAreBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinatortest.New(t, 1)
+		defer c.Stop()
+		p, other := c.NewPublisher(1, program(t)), c.NewPublisher(2, program(t))
+		other.Submit(spec(t, 1, 1))
+		c.NewHost(1, nil).Contact(1)
+		id := p.Submit(spec(t, 4, 1))
+		waitsFor := func(want string) {
+			t.Helper()
+			time.Sleep(time.Second)
+			var v protocol.JobView
+			p.Read(protocol.JobPath(id), &v)
+			if !strings.Contains(v.WaitsFor, want) {
+				t.Errorf("it waits for %q, want %q", v.WaitsFor, want)
+			}
+		}
+		waitsFor("are busy with other tasks.")
+		if why := c.Job(id).WaitsFor; strings.Contains(why, "busy") {
+			t.Errorf("T3: everybody may read %q", why)
+		}
+		other.Submit(spec(t, 4, 1))
+		waitsFor("are busy with other tasks. Other jobs are queued too")
+		time.Sleep(time.Minute) // the host falls silent
+		waitsFor("waiting for an online volunteer")
+	})
+}

@@ -42,7 +42,7 @@ Exit code 0 if all checks passed; otherwise 3.`
 }
 
 // The volunteers of the demo. Their order decides who lies and who is lost.
-var DemoVolunteers = []string{"ash", "birch", "cedar", "elm", "fir"}
+var demoVolunteers = []string{"ash", "birch", "cedar", "elm", "fir"}
 
 const (
 	demoLiar = "cedar" // returns wrong results for half of its tasks
@@ -193,7 +193,7 @@ func (d *demo) startEverything(ctx context.Context) error {
 		return errors.New("the cluster has no leader")
 	}
 	d.screen.event("The cluster is up: n1, n2, n3; %s is the leader. Status page: %s", lead.Name, d.Coordinators[0].URL)
-	for _, name := range DemoVolunteers {
+	for _, name := range demoVolunteers {
 		flags := []string{"--cores", "1"}
 		if name == demoLiar {
 			flags = append(flags, "--lie", "50")
@@ -208,7 +208,7 @@ func (d *demo) startEverything(ctx context.Context) error {
 	}
 	if err := d.WaitFor(ctx, 30*time.Second, "five volunteers to enrol", func() bool {
 		v, err := d.View(d.Coordinators[0].URL)
-		return err == nil && v.Hosts == len(DemoVolunteers)
+		return err == nil && v.Hosts == len(demoVolunteers)
 	}); err != nil {
 		return d.Explain(d.Clients[0], err)
 	}

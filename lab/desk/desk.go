@@ -24,8 +24,6 @@ type Desk struct {
 	Address string // of its bus, as DBUS_SESSION_BUS_ADDRESS
 
 	used   atomic.Int64 // Unix milliseconds
-	video  atomic.Bool
-	asked  atomic.Int64
 	conn   *dbus.Conn
 	daemon *exec.Cmd
 }
@@ -85,12 +83,6 @@ func (d *Desk) offer() (err error) {
 // Use says when somebody touched a key last.
 func (d *Desk) Use(at time.Time) { d.used.Store(at.UnixMilli()) }
 
-// Watch says whether a program shows a video.
-func (d *Desk) Watch(video bool) { d.video.Store(video) }
-
-// Asked is how often it was asked who is there.
-func (d *Desk) Asked() int64 { return d.asked.Load() }
-
 // Close ends the bus.
 func (d *Desk) Close() {
 	if d.conn != nil {
@@ -105,11 +97,8 @@ type voice struct{ d *Desk }
 
 // GetIdletime is Mutter's: milliseconds since the last key.
 func (v voice) GetIdletime() (uint64, *dbus.Error) {
-	v.d.asked.Add(1)
 	return uint64(max(0, time.Now().UnixMilli()-v.d.used.Load())), nil
 }
 
-// IsInhibited is the session manager's; 8 is: from becoming idle.
-func (v voice) IsInhibited(what uint32) (bool, *dbus.Error) {
-	return what&8 != 0 && v.d.video.Load(), nil
-}
+// IsInhibited is the session manager's. No program, such as a video player, keeps this desktop from becoming idle.
+func (voice) IsInhibited(uint32) (bool, *dbus.Error) { return false, nil }

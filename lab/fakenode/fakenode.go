@@ -25,7 +25,7 @@ type Leader struct {
 func New(t testing.TB, hosts, jobs int) *Leader {
 	l := &Leader{State: state.New(), numbers: map[task.Key]uint64{}}
 	owner := Key(1 << 40)
-	l.Apply(t, &state.InitCluster{ID: task.ClusterID{1}, Secret: []byte("secret"), Operator: owner, Anyone: true})
+	l.Apply(t, &state.InitCluster{ID: task.ClusterID{1}, Secret: []byte("secret"), Operator: owner, Anyone: true, Version: state.Newest})
 	l.Apply(t, &state.CreateProject{Request: l.Request(owner), Name: "science"})
 	l.Apply(t, &state.Publish{Request: l.Request(owner), Project: "science", App: "app", Program: task.Sum(nil), Meter: 1})
 	for range jobs {

@@ -100,17 +100,6 @@ func TestDocumentedDefaults(t *testing.T) {
 	}
 }
 
-// An owner who has many accounts in one network checks none of his own results.
-func TestAnOwnerDecidesNoAuditAlone(t *testing.T) {
-	r := run(t, `
-hosts: [{count: 60, owner: giant, names: 20}, {count: 40}]
-projects: [{name: audited, load: 0.6, check: bound}]
-`)
-	if f := figure(t, r, fleet.Audits); !f.OK {
-		t.Errorf("%+v", f)
-	}
-}
-
 // An account has one share, however many projects it has, and whether they want work at the
 // same time or one after the other.
 func TestTakingTurnsGainsNothing(t *testing.T) {

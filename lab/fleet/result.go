@@ -51,7 +51,6 @@ const (
 	Splits    = "splits"    // what somebody got more who made many names, projects or jobs of one, as a part of the fleet
 	Account   = "account"   // by how much the cluster's public account of a day is wrong about a class that had work all day, as a part of the fleet
 	Forecasts = "forecasts" // part of the jobs whose first result came as soon as 9 in 10 were forecast to have it
-	Audits    = "audits"    // part of the checked results that hosts of one owner alone decided
 	Due       = "due"       // part of the jobs with slack that were done within it
 	Green     = "green"     // what less CO2e a task costs than it would if no job had slack, as a part of that
 	InTime    = "in_time"   // of that, what other hours at the same places saved
@@ -213,9 +212,6 @@ func (w *World) conclude() *Result {
 	}
 	if w.forecasts >= fewForecasts {
 		r.between(Forecasts, ratio(int64(w.held), int64(w.forecasts)), 0.85, 0.95)
-	}
-	if w.audits.checked > 0 && w.audits.owned {
-		r.most(Audits, ratio(int64(w.audits.alone), int64(w.audits.checked)), 0)
 	}
 	return r
 }

@@ -42,7 +42,6 @@ type World struct {
 	projects        []project
 	jobs            []job // by task.JobNumber
 	meter           meter
-	audits          audits
 	green           green
 	waits           []waits // by kind of projects
 	result          Result
@@ -76,7 +75,7 @@ func New(s *Scenario) (*World, error) {
 	}
 	w.operator.key = w.cluster.Key()
 	w.green.begin(w)
-	if _, err := w.cluster.Apply(&state.InitCluster{ID: task.ClusterID{1}, Secret: []byte("sim"), Operator: w.operator.key, Anyone: true}); err != nil {
+	if _, err := w.cluster.Apply(&state.InitCluster{ID: task.ClusterID{1}, Secret: []byte("sim"), Operator: w.operator.key, Anyone: true, Version: state.Newest}); err != nil {
 		return nil, err
 	}
 	if s.Policy != charter.Default() {
@@ -87,7 +86,6 @@ func New(s *Scenario) (*World, error) {
 	if err := w.settle(); err != nil {
 		return nil, err
 	}
-	w.audits = newAudits(w)
 	if err := w.found(); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/lab/faults"
 	"github.com/sheafgrid/sheaf/lab/freeport"
 	"github.com/sheafgrid/sheaf/lab/processes"
 )
@@ -25,7 +26,7 @@ const (
 type cluster struct {
 	*processes.Cluster
 	t          *testing.T
-	clock      processes.Clock
+	clock      faults.Clock
 	skew       time.Duration // how far n1's clock is ahead if it is wrong, and n2's behind
 	transcript *os.File
 
@@ -37,14 +38,13 @@ type cluster struct {
 // node is a coordinator, and the truth about it.
 type node struct {
 	*processes.Process
-	disk     *processes.Disk // only n1 and n2 have their own
 	has      map[fault]bool
 	outvoted bool // it has entries that the other nodes forgot
 }
 
 func (n *node) answers() bool { return n.Running() && !n.has[paused] }
 
-func newCluster(t *testing.T, clock processes.Clock) *cluster {
+func newCluster(t *testing.T, clock faults.Clock) *cluster {
 	c := &cluster{t: t, clock: clock, skew: 3 * time.Hour}
 	dir, err := os.MkdirTemp("", "pairs")
 	c.must(err)
@@ -53,14 +53,13 @@ func newCluster(t *testing.T, clock processes.Clock) *cluster {
 	c.must(err)
 	t.Cleanup(c.close)
 
-	disks := map[string]*processes.Disk{}
 	for _, name := range []string{"n1", "n2"} {
-		disks[name], err = c.AddDisk(name)
+		_, err = c.AddDisk(name)
 		c.must(err)
 	}
 	c.must(c.AddCoordinators(t.Context(), 3))
 	for _, p := range c.Coordinators {
-		c.nodes = append(c.nodes, &node{Process: p, disk: disks[p.Name], has: map[fault]bool{}})
+		c.nodes = append(c.nodes, &node{Process: p, has: map[fault]bool{}})
 	}
 	key, err := os.ReadFile(c.path("n1/operator.key")) // the manual says to keep a copy
 	c.must(err)

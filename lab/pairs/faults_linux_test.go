@@ -1,13 +1,7 @@
 package pairs
 
 import (
-	"bytes"
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
-
-	"github.com/sheafgrid/sheaf/lab/processes"
+	"github.com/sheafgrid/sheaf/lab/faults"
 )
 
 type fault string
@@ -21,14 +15,16 @@ const (
 	wrongClock fault = "wrong-clock" // stepped while it runs
 )
 
-var faults = []fault{down, paused, full, rolledBack, damaged, wrongClock}
+var allFaults = []fault{down, paused, full, rolledBack, damaged, wrongClock}
+
+var kinds = map[fault]faults.Kind{down: faults.Killed, paused: faults.Frozen, full: faults.FullDisk, rolledBack: faults.RolledBack}
 
 // prepare makes n1 the leader, and takes the snapshots that a rollback needs.
 func (c *cluster) prepare(snapshots bool) {
 	c.run("operator", "transfer", "n1")
 	if snapshots {
-		c.must(c.nodes[0].disk.Snapshot())
-		c.must(c.nodes[1].disk.Snapshot())
+		c.must(c.DiskOf(c.nodes[0].Process).Snapshot())
+		c.must(c.DiskOf(c.nodes[1].Process).Snapshot())
 	}
 }
 
@@ -36,17 +32,12 @@ func (c *cluster) prepare(snapshots bool) {
 func (c *cluster) inject(f fault, n *node) {
 	c.note("%s: %s", n.Name, f)
 	n.has[f] = true
-	switch f {
-	case down:
-		n.Kill()
-	case paused:
+	if f == paused {
 		c.boot(n)
-		c.must(processes.Suspend(n.Cmd.Process))
-	case full:
-		c.must(n.disk.Fill())
-	case rolledBack:
-		n.Kill()
-		c.must(n.disk.RollBack())
+	}
+	switch f {
+	case down, paused, full, rolledBack:
+		c.must(kinds[f].Begin(c.t.Context(), c.Cluster, n.Process))
 	case damaged:
 		for _, j := range c.jobs {
 			for _, output := range j.outputs {
@@ -60,6 +51,12 @@ func (c *cluster) inject(f fault, n *node) {
 		c.boot(n)
 		c.setClock(n)
 	}
+}
+
+// mend ends a pause, or makes room on a full disk.
+func (c *cluster) mend(f fault, n *node) {
+	c.must(kinds[f].End(c.t.Context(), c.Cluster, n.Process))
+	n.has[f] = false
 }
 
 // setClock makes a node's clock right or wrong, according to its faults. Two wrong clocks err in opposite directions,
@@ -79,19 +76,8 @@ func (c *cluster) setClock(n *node) {
 	c.must(c.clock.Set(n.Process, ahead))
 }
 
-// damage changes a byte in each of a node's copies of an output.
-func (c *cluster) damage(n *node, output []byte) {
-	var places []place
-	c.eventually("a copy to damage", func() (err error) {
-		places, err = n.find(output)
-		return err
-	})
-	for _, p := range places {
-		f, err := os.OpenFile(p.path, os.O_WRONLY, 0)
-		c.must(err)
-		_, err = f.WriteAt([]byte{^output[0]}, p.offset)
-		c.must(errors.Join(err, f.Close()))
-	}
+func (c *cluster) damage(n *node, blob []byte) {
+	c.eventually("a copy to damage", func() error { return faults.Damage(c.DataOf(n.Process), blob) })
 }
 
 // awaitCopies waits until n1 and n2 have every output. At first, only a majority of the nodes does.
@@ -99,35 +85,9 @@ func (c *cluster) awaitCopies(j *job) {
 	for _, n := range c.nodes[:2] {
 		for name, output := range j.outputs {
 			c.eventually("a copy of "+name, func() error {
-				_, err := n.find(output)
+				_, err := faults.FindCopies(c.DataOf(n.Process), output)
 				return err
 			})
 		}
 	}
-}
-
-type place struct {
-	path   string
-	offset int64
-}
-
-// find returns where a node's blob stores have an output, or an error if they lack it.
-func (n *node) find(output []byte) (places []place, err error) {
-	visit := func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		data, err := os.ReadFile(path)
-		for at := bytes.LastIndex(data, output); at >= 0; at = bytes.LastIndex(data[:at], output) {
-			places = append(places, place{path, int64(at)})
-		}
-		return err
-	}
-	for _, store := range []string{"blobs", "outputs", "segments"} {
-		err = errors.Join(err, filepath.WalkDir(filepath.Join(n.disk.Dir, store), visit))
-	}
-	if err == nil && len(places) == 0 {
-		err = errors.New(n.Name + " has none")
-	}
-	return places, err
 }

@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/sheafgrid/sheaf/lab/faults"
 	"github.com/sheafgrid/sheaf/lab/processes"
 )
 
@@ -23,8 +24,8 @@ type layout struct {
 }
 
 var layouts = []layout{
-	{"apart", "The row's fault hits the leader, and the column's hits a follower.", faults, faults, apart},
-	{"behind", "The same, but the third node missed the last job.", []fault{damaged}, faults, behind},
+	{"apart", "The row's fault hits the leader, and the column's hits a follower.", allFaults, allFaults, apart},
+	{"behind", "The same, but the third node missed the last job.", []fault{damaged}, allFaults, behind},
 	// If the follower were down or rolled back too, no trace of the job would be left for Sheaf to find.
 	{"outvoted", "As before, and the follower, which alone remembers that job, returns after an election.", []fault{rolledBack}, []fault{paused, full, damaged, wrongClock}, outvoted},
 	{"together", "Both faults hit the leader.", []fault{rolledBack, damaged}, []fault{paused, full, wrongClock}, together},
@@ -84,7 +85,7 @@ func TestPairs(t *testing.T) {
 	if *program == "" {
 		t.Skip("needs root; run with -sheaf PROGRAM")
 	}
-	clock, err := processes.FindClock(*program)
+	clock, err := faults.FindClock(*program)
 	if err := cmp.Or(err, processes.CheckDisks()); err != nil {
 		t.Fatal(err)
 	}

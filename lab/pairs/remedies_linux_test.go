@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -114,8 +113,7 @@ func (c *cluster) listsAsLost(j *job) error {
 
 func (c *cluster) wake(n *node) {
 	c.boot(n)
-	c.must(processes.Resume(n.Cmd.Process))
-	n.has[paused] = false
+	c.mend(paused, n)
 }
 
 func (c *cluster) correctClocks(nodes []*node) {
@@ -143,8 +141,7 @@ func (c *cluster) makeRoom(nodes []*node) {
 	}
 	for _, n := range nodes {
 		if n.has[full] {
-			c.must(n.disk.MakeRoom())
-			n.has[full] = false
+			c.mend(full, n)
 		}
 	}
 }

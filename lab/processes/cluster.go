@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/ed25519"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -27,8 +26,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/lab/freeport"
 	"github.com/sheafgrid/sheaf/lab/system"
-	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // Cluster is a cluster of real processes on this machine: coordinators and
@@ -68,24 +65,26 @@ type Process struct {
 
 	Descriptors int // soft and hard limit on open files, on Unix; 0: this program's limit
 
-	Cmd  *exec.Cmd
-	Done chan struct{} // closed when it has ended
+	Cmd     *exec.Cmd
+	Started time.Time
+	Done    chan struct{} // closed when it has ended
 
 	untether func() // nil until it is started
 }
 
-// New prepares a folder with a copy of this program: the processes outlive
-// a binary that go run removes.
-func New(dir string) (*Cluster, error) {
-	self, err := os.Executable()
+// New prepares a directory with a copy of this program, because the processes may outlive a binary that go run removes.
+func New(dir string) (*Cluster, error) { return newCluster(context.Background(), dir) }
+
+func newCluster(ctx context.Context, dir string) (*Cluster, error) {
+	program, err := Program(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("locating the sheaf executable: %w", err)
+		return nil, err
 	}
-	f := &Cluster{Dir: dir, Binary: filepath.Join(dir, filepath.Base(self)), HTTP: &http.Client{Timeout: 5 * time.Second}}
-	if !strings.Contains(filepath.Base(self), "sheaf") {
-		f.Binary = filepath.Join(dir, "sheaf"+filepath.Ext(self))
+	f := &Cluster{Dir: dir, Binary: filepath.Join(dir, filepath.Base(program)), HTTP: &http.Client{Timeout: 5 * time.Second}}
+	if !strings.Contains(filepath.Base(program), "sheaf") {
+		f.Binary = filepath.Join(dir, "sheaf"+filepath.Ext(program))
 	}
-	return f, CopyProgram(f.Binary, self)
+	return f, CopyProgram(f.Binary, program)
 }
 
 // Temporary is a fleet in a new folder below parent ("": the system's for temporary
@@ -101,7 +100,7 @@ func Temporary(a *terminal.Terminal, parent, prefix string) (*Cluster, func(), e
 	if err != nil {
 		return nil, nil, errors.Join(err, fsutil.RemoveAll(dir))
 	}
-	f, err := New(inner)
+	f, err := newCluster(a.Context, inner)
 	if err != nil {
 		return nil, nil, errors.Join(err, fsutil.RemoveAll(dir))
 	}
@@ -204,30 +203,6 @@ func (f *Cluster) ReplaceCoordinator(ctx context.Context, i int, name string) er
 	return nil
 }
 
-// SubmitJob submits a job from a file in the fleet's folder. It is public, because the laboratory watches it without a key.
-func (f *Cluster) SubmitJob(ctx context.Context, file, keyFile string) (id task.JobID, err error) {
-	last, err := f.Command(ctx, "job", "submit", file, "--public", "--json", "--server", strings.Join(f.URLs(), ","), "--account", keyFile)
-	if err != nil {
-		return id, err
-	}
-	var submitted struct {
-		Job task.JobID `json:"job"`
-	}
-	if err := json.Unmarshal(last, &submitted); err != nil {
-		return id, fmt.Errorf("job submit printed %q: %w", last, err)
-	}
-	return submitted.Job, nil
-}
-
-// JobSpec reads a job's specification.
-func (f *Cluster) JobSpec(url string, job task.JobID) (*task.JobSpec, error) {
-	b, err := f.Get(url + protocol.SpecPath(job))
-	if err != nil {
-		return nil, err
-	}
-	return protocol.DecodeSpec(b)
-}
-
 // AddClient starts a volunteer with an account of its own, who allows all projects.
 func (f *Cluster) AddClient(name string, flags ...string) (*Process, error) {
 	p := f.NewClient(name, "all", flags...)
@@ -284,6 +259,7 @@ func (f *Cluster) Start(p *Process) error {
 	if err := p.Cmd.Start(); err != nil {
 		return fmt.Errorf("starting %s: %w", p.Name, err)
 	}
+	p.Started = time.Now()
 	untether := func() {}
 	if f.Tethered {
 		// Without a tether the process still works, and Stop still ends it.
@@ -311,6 +287,16 @@ func (f *Cluster) Untether() {
 			p.untether()
 		}
 	}
+}
+
+// DataOf returns the data directory of a process.
+func (f *Cluster) DataOf(p *Process) string { return filepath.Join(f.Dir, p.Name) }
+
+// Pid returns the ID of a process. It may be called while another goroutine restarts that process.
+func (f *Cluster) Pid(p *Process) int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return p.Cmd.Process.Pid
 }
 
 // Running reports whether a process has not ended.

@@ -117,3 +117,20 @@ func runTool(name string, args ...string) error {
 	}
 	return nil
 }
+
+func (d *Disk) filler() string { return filepath.Join(d.Dir, "filler") }
+
+// MakeRoom gives back the space that Fill took.
+func (d *Disk) MakeRoom() error { return os.Remove(d.filler()) }
+
+// DiskOf returns the disk that AddDisk gave to a coordinator, or nil.
+func (f *Cluster) DiskOf(p *Process) *Disk {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, d := range f.disks {
+		if d.Dir == f.DataOf(p) {
+			return d
+		}
+	}
+	return nil
+}

@@ -4,11 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"syscall"
 )
-
-func (d *Disk) filler() string { return filepath.Join(d.Dir, "filler") }
 
 // Fill gives every free block of the disk to one file. The blocks are not written, so the image does not grow.
 func (d *Disk) Fill() error {
@@ -30,6 +27,3 @@ func (d *Disk) Fill() error {
 	}
 	return nil
 }
-
-// MakeRoom gives back the space that Fill took.
-func (d *Disk) MakeRoom() error { return os.Remove(d.filler()) }

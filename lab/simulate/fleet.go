@@ -22,7 +22,7 @@ type simFleetCommand struct {
 func (*simFleetCommand) Help() string {
 	return `Example: does a newcomer make progress while one project demands 100 times the fleet's capacity?
 
-    sheaf sim fleet crowded.yaml
+    sheaf-lab sim fleet crowded.yaml
 
 with this in crowded.yaml:
 
@@ -97,7 +97,6 @@ var figureTexts = map[string]string{
 	utility.Equals:    "gap between equal accounts after a day, relative to their mean",
 	utility.Splits:    "fleet share gained by splitting into many names, projects or jobs",
 	utility.Forecasts: "first results that arrived within the 90th-percentile forecast",
-	utility.Audits:    "audits decided entirely by one owner's hosts",
 	utility.Capture:   "largest daily share of one account while two others waited all day",
 	utility.Reliance:  "largest share of a project's results from an owner with under 10 % of the fleet",
 	utility.Due:       "jobs that were done within their slack",

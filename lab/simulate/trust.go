@@ -1,4 +1,4 @@
-// Package simulate has the commands of sheaf sim, which run simulations of packages trust, fleet and volunteers.
+// Package simulate has the commands of sheaf-lab sim, which run simulations of packages trust, fleet and volunteers.
 package simulate
 
 import (
@@ -34,7 +34,7 @@ type simTrustCommand struct {
 func (*simTrustCommand) Help() string {
 	return `Example: what happens if a tenth of all hosts collude, and two hosts compute each task?
 
-    sheaf sim trust ring.yaml --check 2
+    sheaf-lab sim trust ring.yaml --check 2
 
 with this in ring.yaml:
 

@@ -27,8 +27,8 @@ type simVolunteersCommand struct {
 func (*simVolunteersCommand) Help() string {
 	return `Examples:
 
-    sheaf sim volunteers --machines 100 --days 60
-    sheaf sim volunteers --machines 100 --days 60 --cleanest 6
+    sheaf-lab sim volunteers --machines 100 --days 60
+    sheaf-lab sim volunteers --machines 100 --days 60 --cleanest 6
 
 Simulates volunteers' machines in virtual time. They are switched on and off, used and left idle, unplugged, moved and paused. They also crash, run out of disk space, lose their network and have their clocks changed. The real client code decides what each machine does.
 

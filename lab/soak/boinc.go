@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/lab/boinchost"
 	"github.com/sheafgrid/sheaf/lab/boinctest"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -38,7 +39,7 @@ func (s *soak) attachBOINC(ctx context.Context) error {
 	}
 	for i := range boincAccounts {
 		name := fmt.Sprint("boinc-", i+1)
-		key, err := s.BOINCAccount(ctx, name)
+		key, err := boinchost.Account(ctx, s.Cluster, name)
 		if err != nil {
 			return err
 		}
@@ -63,7 +64,7 @@ func (s *soak) runBOINC(ctx context.Context, j *job) error {
 				} else if time.Since(running) > patience {
 					return fmt.Errorf("job %s is done, but a BOINC client still holds %d of its tasks", j.id, len(h.Jobs))
 				}
-				if err := retry(ctx, patience, func() error { return s.callBOINC(h, sim) }); err != nil {
+				if err := s.Retry(ctx, func() error { return s.callBOINC(h, sim) }); err != nil {
 					return err
 				}
 				if err := sleep(ctx, 200*time.Millisecond); err != nil {
@@ -123,8 +124,7 @@ func (s *soak) auditBOINC(ctx context.Context, j *job, acknowledged []task.Attem
 	}
 	for _, id := range acknowledged {
 		if state := attempts[id].State; state != "valid" {
-			s.problem("job %s: attempt %d was acknowledged to a BOINC client, but its state is %q", j.id, id, state)
-			s.count(func(r *Report) { r.Lost++ })
+			s.Findings(1, 0, fmt.Sprintf("job %s: attempt %d was acknowledged to a BOINC client, but its state is %q", j.id, id, state))
 		}
 	}
 	return nil

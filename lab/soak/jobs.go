@@ -77,7 +77,7 @@ func (j *job) file() string { return j.project + ".yaml" }
 // runJobs runs one job after the other. Each is checked only when the next is done, so that it has to survive faults
 // and be in backups, and is then forgotten. The last job stays.
 func (s *soak) runJobs(ctx context.Context, w workload) error {
-	seeds := rand.New(rand.NewChaCha8(task.Sum(fmt.Append(nil, s.cfg.Seed, w.project))))
+	seeds := rand.New(rand.NewChaCha8(task.Sum(fmt.Append(nil, s.Report.Seed, w.project))))
 	var previous *job
 	for due, more := time.Now(), true; more; more = s.rest(ctx, time.Until(due)) {
 		j := &job{project: w.project, seed: uint64(seeds.Int64())}
@@ -121,48 +121,10 @@ func (s *soak) submit(ctx context.Context, j *job, keys string) error {
 	return nil
 }
 
-// read reads a view from any coordinator, waiting through faults.
-func (s *soak) read(ctx context.Context, path string, into any) error {
-	return retry(ctx, patience, func() error { return s.Any(path, into) })
-}
-
-// awaitDone waits for the end of a job, which must be without failed tasks. A slow job is no error, but a stalled one is.
-func (s *soak) awaitDone(ctx context.Context, j *job) error {
-	for j.view.State == "" || j.view.State == "running" {
-		before := j.view
-		err := retry(ctx, patience, func() error {
-			var view protocol.JobView
-			if err := s.Any(protocol.JobPath(j.id), &view); err != nil {
-				return err
-			}
-			if view.State == "running" && progress(view) <= progress(before) {
-				return fmt.Errorf("job %s is making no progress. %s", j.id, view.WaitsFor)
-			}
-			j.view = view
-			return nil
-		})
-		if err == nil {
-			err = sleep(ctx, 250*time.Millisecond)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if failures := j.view.ErrorsText(func(n int) string { return fmt.Sprint(n) }); j.view.State != "done" || failures != "" {
-		return fmt.Errorf("job %s ended as %s. %s%s", j.id, j.view.State, failures, j.view.WaitsFor)
-	}
-	return nil
-}
-
-// progress returns a number that grows while a job or a chain advances.
-func progress(view protocol.JobView) (n uint64) {
-	if view.Chain != nil {
-		return uint64(view.Chain.Rounds)
-	}
-	for _, level := range view.Levels {
-		n += level.Begun
-	}
-	return n
+// awaitDone waits for the end of a job, and keeps its view.
+func (s *soak) awaitDone(ctx context.Context, j *job) (err error) {
+	j.view, err = s.AwaitDone(ctx, j.id)
+	return err
 }
 
 // check audits a job, fetches all its results, and compares their bytes.
@@ -194,7 +156,7 @@ func (s *soak) forget(ctx context.Context, j *job) error {
 	if _, err := s.ask(ctx, publisherKey, "job", "forget", j.id.String(), "--yes"); err != nil {
 		return err
 	}
-	return retry(ctx, patience, func() error {
+	return s.Retry(ctx, func() error {
 		var view protocol.JobView
 		if err := s.Any(protocol.JobPath(j.id), &view); err != nil {
 			return err

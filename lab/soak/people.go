@@ -43,7 +43,7 @@ func (s *soak) readPages(ctx context.Context) error {
 				if err == nil {
 					s.count(func(r *Report) { r.Pages++ })
 				} else if errors.Is(err, processes.ErrInternal) {
-					s.problem("%v", err)
+					s.Problem("%v", err)
 				}
 			}
 		})
@@ -97,7 +97,7 @@ func (s *soak) banLiar(ctx context.Context, liar *processes.Process) error {
 	if _, err := s.ask(ctx, operatorKey, "operator", "ban", "account:"+liar.Name, "--for", "1d", "--reason", banReason); err != nil {
 		return err
 	}
-	return retry(ctx, patience, func() error {
+	return s.Retry(ctx, func() error {
 		log, err := os.ReadFile(liar.Log)
 		if err != nil {
 			return err

@@ -10,16 +10,12 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/lab/faults"
 )
-
-// maxProblems bounds the problems that are listed: one cause can make thousands.
-const maxProblems = 20
 
 // Report holds the figures of a soak test. It is the last line of --json.
 type Report struct {
-	OK      bool    `json:"ok"`
-	Seed    uint64  `json:"seed"`
-	Seconds float64 `json:"seconds"`
+	*faults.Report
 
 	Jobs             map[string]int `json:"jobs"`    // checked, by project
 	Results          map[string]int `json:"results"` // acknowledged and audited, by project
@@ -35,32 +31,19 @@ type Report struct {
 	Backups          int            `json:"backups"`
 	RepeatedCommands int            `json:"repeated_commands"` // fetches and backups that a fault interrupted
 
-	Faults          map[faultKind]int `json:"faults"`
-	LeaderFaults    map[faultKind]int `json:"leader_faults"` // those of Faults that hit the leader
-	Restarts        int               `json:"restarts"`
-	LongestOutage   float64           `json:"longest_outage_s"`   // without an accepted result, as simulated hosts saw it
-	SlowestStop     float64           `json:"slowest_stop_s"`     // from SIGTERM to the exit
-	SlowestRecovery float64           `json:"slowest_recovery_s"` // from the end of a fault until the victim had caught up
-	Upgrade         UpgradeReport     `json:"upgrade,omitzero"`
-
-	Lost          int  `json:"lost"`
-	CreditedTwice int  `json:"credited_twice"`
-	StatesEqual   bool `json:"states_equal"`
+	LongestOutage float64       `json:"longest_outage_s"` // without an accepted result, as simulated hosts saw it
+	Upgrade       UpgradeReport `json:"upgrade,omitzero"`
 
 	IdleLeader   Resources    `json:"idle_leader"` // before the load
 	IdleFollower Resources    `json:"idle_follower"`
 	Growth       Growth       `json:"growth"`
 	Nodes        []NodeReport `json:"nodes"`
-
-	Problems []string `json:"problems,omitempty"`
-	Logs     string   `json:"logs,omitempty"` // the directory that has them, after a failure
 }
 
 // UpgradeReport describes the rolling upgrade.
 type UpgradeReport struct {
-	From   uint16 `json:"from_version"`
-	To     uint16 `json:"to_version"`
-	Killed int    `json:"killed"` // old coordinators that ignored SIGTERM
+	From uint16 `json:"from_version"`
+	To   uint16 `json:"to_version"`
 }
 
 // NodeReport holds the figures of one coordinator.
@@ -74,8 +57,8 @@ type NodeReport struct {
 	DataBytes       int64     `json:"data_bytes"`
 }
 
-func newReport(seed uint64) Report {
-	return Report{Seed: seed, Jobs: map[string]int{}, Results: map[string]int{}, Faults: map[faultKind]int{}, LeaderFaults: map[faultKind]int{}}
+func newReport(shared *faults.Report) Report {
+	return Report{Report: shared, Jobs: map[string]int{}, Results: map[string]int{}}
 }
 
 // missing returns the activities and faults that never happened.
@@ -88,7 +71,7 @@ func (r *Report) missing(workloads []workload, hangingDisks bool) []string {
 		counts["result in the project "+w.project] = r.Results[w.project]
 	}
 	for _, k := range faultKinds {
-		if k.kind != hangingDisk || hangingDisks {
+		if k.kind != faults.HangingDisk || hangingDisks {
 			counts["fault "+string(k.kind)] = r.Faults[k.kind]
 		}
 	}
@@ -96,20 +79,11 @@ func (r *Report) missing(workloads []workload, hangingDisks bool) []string {
 	return slices.Sorted(maps.Keys(counts))
 }
 
-// Print writes the report, as text or as JSON.
-func (r *Report) Print(a *terminal.Terminal) {
-	a.Print(r)
-	a.Say("")
-	var results, faults []string
+// print describes the load and the resources.
+func (r *Report) print(a *terminal.Terminal) {
+	var results []string
 	for _, project := range slices.Sorted(maps.Keys(r.Results)) {
 		results = append(results, fmt.Sprintf("%s %d", project, r.Results[project]))
-	}
-	for _, k := range faultKinds {
-		text := fmt.Sprintf("%s %d", strings.ReplaceAll(string(k.kind), "_", " "), r.Faults[k.kind])
-		if n := r.LeaderFaults[k.kind]; n > 0 {
-			text += fmt.Sprintf(" (leader: %d)", n)
-		}
-		faults = append(faults, text)
 	}
 	a.Item("results", "%d in %s: %s", total(r.Results), terminal.Plural(total(r.Jobs), "job"), strings.Join(results, ", "))
 	a.Item("uploads", "%d of 100 kB and %d of other sizes by simulated hosts, %d by BOINC clients", r.BurstUploads, r.Uploads-r.BurstUploads, r.BOINCUploads)
@@ -117,25 +91,12 @@ func (r *Report) Print(a *terminal.Terminal) {
 	a.Item("operation", "%s rejected, %s, %s forgotten, %s checked, %s repeated", terminal.Plural(r.LiesRejected, "lie"), terminal.Plural(r.Bans, "ban"),
 		terminal.Plural(r.Forgotten, "job"), terminal.Plural(r.Backups, "backup"), terminal.Plural(r.RepeatedCommands, "command"))
 	if u := r.Upgrade; u.To > 0 {
-		a.Item("upgrade", "from cluster version %d to %d; %s had to be killed", u.From, u.To, terminal.Plural(u.Killed, "old coordinator"))
+		a.Item("upgrade", "from cluster version %d to %d", u.From, u.To)
 	}
-	a.Item("faults", "%s; %s", strings.Join(faults, ", "), terminal.Plural(r.Restarts, "restart"))
-	a.Item("longest", "%.1f s without an accepted result, %.1f s to stop, %.1f s to catch up", r.LongestOutage, r.SlowestStop, r.SlowestRecovery)
-	a.Item("promises", "%d results lost, %d credited twice, states %s", r.Lost, r.CreditedTwice, map[bool]string{true: "equal", false: "not shown to be equal"}[r.StatesEqual])
+	a.Item("outage", "at most %.1f s without an accepted result", r.LongestOutage)
 	a.Say("")
 	r.printResources(a)
 	a.Say("")
-	for _, text := range r.Problems {
-		a.Say("PROBLEM: %s", text)
-	}
-	if r.OK {
-		a.Say("The soak test passed after %s (seed %d).", durationText(r.Seconds), r.Seed)
-	} else {
-		a.Say("The soak test FAILED after %s (seed %d).", durationText(r.Seconds), r.Seed)
-	}
-	if r.Logs != "" {
-		a.Say("The logs are in %s", r.Logs)
-	}
 }
 
 func (r *Report) printResources(a *terminal.Terminal) {
@@ -177,27 +138,10 @@ func (s *soak) count(update func(*Report)) {
 	update(&s.report)
 }
 
-// say prints a line of progress, after the time since the start.
-func (s *soak) say(format string, args ...any) {
-	elapsed := int(time.Since(s.began).Seconds())
-	s.out.Say("%3d:%02d  %s", elapsed/60, elapsed%60, fmt.Sprintf(format, args...))
-}
-
-// problem records a broken promise. The test continues.
-func (s *soak) problem(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	s.count(func(r *Report) {
-		if len(r.Problems) < maxProblems && s.out.Context.Err() == nil { // after an interrupt everything fails
-			r.Problems = append(r.Problems, text)
-			s.say("PROBLEM: %s", text)
-		}
-	})
-}
-
 func (s *soak) showProgress(ctx context.Context) error {
 	for s.rest(ctx, time.Minute) {
 		s.count(func(r *Report) {
-			s.say("So far: %d uploads of 100 kB; checked %d results (%s) in %s",
+			s.Say("So far: %d uploads of 100 kB; checked %d results (%s) in %s",
 				r.BurstUploads, total(r.Results), quantity.BytesText(r.FetchedBytes), terminal.Plural(total(r.Jobs), "job"))
 		})
 	}

@@ -91,7 +91,7 @@ func (s *soak) measure(n *node) (r Resources, err error) {
 	if err != nil {
 		return r, err
 	}
-	r.Descriptors = n.descriptors()
+	r.Descriptors = s.descriptors(n)
 	_, err = fmt.Sscanf(string(profile), "goroutine profile: total %d", &r.Goroutines)
 	return r, err
 }
@@ -111,7 +111,7 @@ func (s *soak) saveProfiles(n *node, occasion string) {
 	save := func(name string, text []byte) {
 		_ = os.WriteFile(filepath.Join(s.Dir, fmt.Sprintf("%s-%s-%s.log", n.Name, occasion, name)), text, 0o644) // only a debugging aid
 	}
-	save("descriptors", n.listDescriptors())
+	save("descriptors", s.listDescriptors(n))
 	for _, name := range []string{"goroutine", "heap"} {
 		if text, err := s.Profile(n.Process, name+"?debug=1"); err == nil {
 			save(name, text)
@@ -120,8 +120,8 @@ func (s *soak) saveProfiles(n *node, occasion string) {
 }
 
 // listDescriptors returns what each open descriptor refers to, one to a line.
-func (n *node) listDescriptors() (text []byte) {
-	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", n.pid.Load())) // the pattern is valid
+func (s *soak) listDescriptors(n *node) (text []byte) {
+	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", s.Pid(n.Process))) // the pattern is valid
 	for _, link := range links {
 		if target, err := os.Readlink(link); err == nil {
 			text = fmt.Appendln(text, target)
@@ -138,13 +138,13 @@ func (s *soak) measureBaseline(ctx context.Context) error {
 	if err := sleep(ctx, 3*time.Second); err != nil { // the last member has just joined
 		return err
 	}
-	leader, err := s.awaitLeader(ctx)
+	leader, err := s.AwaitLeader(ctx)
 	if err != nil {
 		return err
 	}
 	for _, n := range s.nodes {
 		baseline := &s.report.IdleFollower
-		if n == leader {
+		if n.Process == leader {
 			baseline = &s.report.IdleLeader
 		}
 		if *baseline, err = s.measure(n); err != nil {
@@ -162,7 +162,7 @@ func (s *soak) borrowBaseline(ctx context.Context) error {
 		return err
 	}
 	defer remove()
-	idle := &soak{Cluster: cluster, out: s.out, began: s.began}
+	idle := newSoak(s.out, cluster, Config{})
 	if err := idle.startCoordinators(ctx); err != nil {
 		return err
 	}
@@ -174,27 +174,29 @@ func (s *soak) borrowBaseline(ctx context.Context) error {
 // awaitBaseline waits until the coordinators hold no more than at the start. That takes a while: idle connections close
 // after a minute or two, and a coordinator may still be copying what it missed.
 func (s *soak) awaitBaseline(ctx context.Context) error {
-	s.say("Waiting for goroutines, descriptors and heap to return to their initial levels")
+	s.Say("Waiting for goroutines, descriptors and heap to return to their initial levels")
 	s.HTTP.CloseIdleConnections()
-	return retry(ctx, patience, func() error {
+	return s.Retry(ctx, func() error {
 		if err := sleep(ctx, 2*time.Second); err != nil { // each measurement collects garbage
 			return err
 		}
-		leader, err := s.awaitLeader(ctx)
+		leader, err := s.AwaitLeader(ctx)
 		if err != nil {
 			return err
 		}
 		var leaks []error
 		for _, n := range s.nodes {
 			baseline := s.report.IdleFollower
-			if n == leader {
+			if n.Process == leader {
 				baseline = s.report.IdleLeader
 			}
 			now, err := s.measure(n)
 			if err != nil {
 				return err
 			}
-			n.report.Leads, n.report.Uptime, n.report.End = n == leader, seconds(time.Since(n.started)), now
+			n.report.Leads = n.Process == leader
+			n.report.Uptime = seconds(time.Since(n.Started))
+			n.report.End = now
 			limit := allowance(baseline, s.report.Growth)
 			n.report.Limit = limit
 			if !now.within(limit) {

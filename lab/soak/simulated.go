@@ -102,7 +102,7 @@ limits: {work: 1G, memory: 4MiB, output: 4MiB, wall: 10m, deadline: 1d}
 		return err
 	}
 	var spec *task.JobSpec
-	err = retry(ctx, patience, func() (err error) {
+	err = s.Retry(ctx, func() (err error) {
 		spec, err = s.JobSpec(s.anyURL(), j.id)
 		return err
 	})
@@ -146,15 +146,12 @@ func (s *soak) prepareLoad(ctx context.Context, j *job, sim *simulation) (*loadg
 		return nil, err
 	}
 	var cluster protocol.ClusterView
-	if err := s.read(ctx, protocol.PathCluster, &cluster); err != nil {
+	if err := s.Read(ctx, protocol.PathCluster, &cluster); err != nil {
 		return nil, err
 	}
 	cfg := loadgen.Config{
 		Cluster: cluster.Cluster, Opened: cluster.Time, Hosts: simulatedHosts, Batch: 1, Random: crand.Reader,
 		Project: j.project, Jobs: []task.JobID{j.id}, Tasks: sim.tasks, Replicate: sim.replicate, OutputSize: sim.size,
-	}
-	if s.cfg.OldProgram != "" {
-		cfg.Patience = patience // two old coordinators may deadlock, and each takes stopLimit to replace
 	}
 	for _, n := range s.nodes {
 		cfg.Nodes = append(cfg.Nodes, loadgen.Node{Name: task.NodeID(n.Name), Address: strings.TrimPrefix(n.URL, "http://")})
@@ -191,20 +188,16 @@ func (s *soak) auditLoad(ctx context.Context, j *job, sim *simulation, load *loa
 	audit, err := load.Audit(
 		func(_ task.JobID, index uint64) (task.Digest, error) { return sim.sums[index], nil },
 		func(id task.JobID, from uint64) (page protocol.AttemptPage, err error) {
-			err = s.read(ctx, protocol.AttemptsPath(id, 0, from, protocol.MaxPage), &page)
+			err = s.Read(ctx, protocol.AttemptsPath(id, 0, from, protocol.MaxPage), &page)
 			return page, err
 		})
 	if err != nil {
 		return err
 	}
-	for _, text := range audit.Problems {
-		s.problem("job %s: %s", j.id, text)
-	}
+	s.Findings(int(audit.Lost), int(audit.Twice), audit.Problems...)
 	s.count(func(r *Report) {
 		r.Results[j.project] += int(audit.Receipts)
 		r.Growth.Stages += len(j.view.Levels)
-		r.Lost += int(audit.Lost)
-		r.CreditedTwice += int(audit.Twice)
 	})
 	return nil
 }

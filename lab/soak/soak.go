@@ -24,8 +24,8 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/lab/boinctest"
+	"github.com/sheafgrid/sheaf/lab/faults"
 	"github.com/sheafgrid/sheaf/lab/kernels"
 	"github.com/sheafgrid/sheaf/lab/processes"
 )
@@ -37,8 +37,6 @@ const (
 
 	// patience bounds every wait for the cluster. It outlasts any one fault and the recovery from it.
 	patience = 3 * time.Minute
-	// commandLimit bounds a whole command, such as a backup or an fsck of several gigabytes.
-	commandLimit = 15 * time.Minute
 
 	publisherKey = "publisher.key"
 	operatorKey  = "operator.key"
@@ -55,13 +53,11 @@ type Config struct {
 
 // soak is a running test.
 type soak struct {
-	*processes.Cluster
-	cfg   Config
-	out   *terminal.Terminal
-	began time.Time
+	*faults.Harness
+	cfg Config
+	out *terminal.Terminal
 
 	nodes      []*node
-	volunteers []*member
 	boincHosts []*boinctest.Client
 
 	stalled chan struct{} // receives when a disk begins to hang
@@ -73,50 +69,45 @@ type soak struct {
 	jobIDs []string // of all jobs so far, for the readers of pages
 }
 
-// Run runs a soak test, and removes its processes, mounts and data. Broken promises are in the report; an error means
-// that the test could not start or was interrupted.
-func Run(a *terminal.Terminal, cfg Config) (*Report, error) {
+// Run runs a soak test, prints its report, and removes its processes, mounts and data.
+func Run(a *terminal.Terminal, cfg Config) error {
 	cluster, remove, err := processes.Temporary(a, cfg.Dir, "sheaf-soak-")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer remove()
-	s := &soak{
-		Cluster: cluster, cfg: cfg, out: a, began: time.Now(), report: newReport(cfg.Seed),
-		stalled: make(chan struct{}, 1), calm: make(chan struct{}), ending: make(chan struct{}),
-	}
+	s := newSoak(a, cluster, cfg)
 	free, _, err := fsutil.Space(s.Dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := s.checkSpace(free); err != nil {
-		return nil, err
+		return err
 	}
-	s.say("Starting %d coordinators and %d volunteers (seed %d)", coordinators, volunteers, cfg.Seed)
+	s.Say("Starting %d coordinators and %d volunteers (seed %d)", coordinators, volunteers, s.Report.Seed)
 	if err := s.start(a.Context); err != nil {
-		return nil, err
+		return err
 	}
 	err = s.load(a.Context)
 	if err == nil {
 		err = s.finalChecks(a.Context)
 	}
-	if a.Context.Err() != nil {
-		return nil, a.Context.Err()
-	}
-	if err != nil {
-		s.problem("%v", err)
-	}
-	r := &s.report
-	r.OK, r.Seconds = len(r.Problems) == 0, terminal.Round(time.Since(s.began).Seconds(), 0)
 	for _, n := range s.nodes {
-		r.Nodes = append(r.Nodes, n.report)
-	}
-	if !r.OK {
-		if r.Logs, err = s.keepLogs(); err != nil {
-			s.problem("the logs could not be kept: %v", err)
+		if err != nil && a.Context.Err() == nil {
+			s.saveProfiles(n, "end")
 		}
+		s.report.Nodes = append(s.report.Nodes, n.report)
 	}
-	return r, nil
+	return s.Conclude(err, &s.report, func() { s.report.print(a) })
+}
+
+func newSoak(a *terminal.Terminal, cluster *processes.Cluster, cfg Config) *soak {
+	h := faults.New(a, cluster, cfg.Seed)
+	h.Patience = patience
+	return &soak{
+		Harness: h, cfg: cfg, out: a, report: newReport(&h.Report),
+		stalled: make(chan struct{}, 1), calm: make(chan struct{}), ending: make(chan struct{}),
+	}
 }
 
 // start starts the cluster, and measures the idle coordinators before any client connects.
@@ -146,7 +137,7 @@ func (s *soak) start(ctx context.Context) error {
 		if i > 0 {
 			p.Program = s.cfg.OldProgram // these volunteers never upgrade
 		}
-		s.Clients, s.volunteers = append(s.Clients, p), append(s.volunteers, &member{Process: p})
+		s.Clients = append(s.Clients, p)
 		if err := s.Start(p); err != nil {
 			return err
 		}
@@ -155,10 +146,8 @@ func (s *soak) start(ctx context.Context) error {
 }
 
 func (s *soak) startCoordinators(ctx context.Context) error {
-	disks := make([]*processes.Disk, coordinators)
 	for i := 0; i < coordinators && s.cfg.HangingDisks; i++ {
-		var err error
-		if disks[i], err = s.AddDisk(fmt.Sprint("n", i+1)); err != nil {
+		if _, err := s.AddDisk(fmt.Sprint("n", i+1)); err != nil {
 			return err
 		}
 	}
@@ -172,12 +161,9 @@ func (s *soak) startCoordinators(ctx context.Context) error {
 	if err := s.AddCoordinators(ctx, coordinators, "--boinc", "--boinc-application", filepath.Join(s.Dir, "signed")); err != nil {
 		return err
 	}
-	for i, p := range s.Coordinators {
+	for _, p := range s.Coordinators {
 		p.Program = s.cfg.OldProgram
-		n := &node{member: member{Process: p}, disk: disks[i], report: NodeReport{Name: p.Name}}
-		n.noteStart()
-		n.excused.Store(s.cfg.OldProgram != "")
-		s.nodes = append(s.nodes, n)
+		s.nodes = append(s.nodes, &node{Process: p, report: NodeReport{Name: p.Name}})
 	}
 	return nil
 }
@@ -215,10 +201,10 @@ func (s *soak) load(ctx context.Context) error {
 		if err := s.injectFaults(ctx); err != nil {
 			return err
 		}
-		s.say("Finishing and checking the last jobs")
+		s.Say("Finishing and checking the last jobs")
 		close(s.ending)
 		for sleep(working, time.Second) == nil {
-			s.supervise()
+			s.Supervise()
 		}
 		return nil
 	})
@@ -253,33 +239,6 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// retry calls try four times a second until it succeeds. After limit it returns the last error.
-func retry(ctx context.Context, limit time.Duration, try func() error) error {
-	for began := time.Now(); ; {
-		err := try()
-		if err == nil {
-			return nil
-		}
-		if time.Since(began) > limit {
-			return fmt.Errorf("after %s: %w", quantity.DurationText(limit), err)
-		}
-		if err := sleep(ctx, 250*time.Millisecond); err != nil {
-			return err
-		}
-	}
-}
-
-// Command runs a sheaf command, and kills it after commandLimit.
-func (s *soak) Command(ctx context.Context, args ...string) ([]byte, error) {
-	limited, cancel := context.WithTimeout(ctx, commandLimit)
-	defer cancel()
-	last, err := s.Cluster.Command(limited, args...)
-	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		err = fmt.Errorf("timed out after %s: %w", quantity.DurationText(commandLimit), err)
-	}
-	return last, err
-}
-
 // ask runs a sheaf command against the cluster, which it reaches through a random coordinator first.
 func (s *soak) ask(ctx context.Context, keyFile string, args ...string) ([]byte, error) {
 	urls := s.URLs()
@@ -290,37 +249,15 @@ func (s *soak) ask(ctx context.Context, keyFile string, args ...string) ([]byte,
 // askUntilDone is ask for a command whose help says to run it again if it is interrupted. A command that finds
 // something invalid is not repeated.
 func (s *soak) askUntilDone(ctx context.Context, keyFile string, args ...string) (last []byte, err error) {
-	late := retry(ctx, patience, func() error {
+	late := s.Retry(ctx, func() error {
 		last, err = s.ask(ctx, keyFile, args...)
 		var exit *exec.ExitError
 		if err == nil || ctx.Err() != nil || errors.As(err, &exit) && exit.ExitCode() == terminal.ExitInvalid {
 			return nil
 		}
-		s.say("Retrying a command: %v", err)
+		s.Say("Retrying a command: %v", err)
 		s.count(func(r *Report) { r.RepeatedCommands++ })
 		return err
 	})
 	return last, cmp.Or(late, err)
-}
-
-// keepLogs copies the logs and the saved profiles to a directory that outlives the test, and returns its path.
-func (s *soak) keepLogs() (string, error) {
-	dir, err := os.MkdirTemp(s.cfg.Dir, "sheaf-soak-logs-")
-	if err != nil {
-		return "", err
-	}
-	for _, n := range s.nodes {
-		s.saveProfiles(n, "end")
-	}
-	logs, _ := filepath.Glob(filepath.Join(s.Dir, "*.log")) // the pattern is well formed
-	for _, path := range logs {
-		text, err := os.ReadFile(path)
-		if err == nil {
-			err = os.WriteFile(filepath.Join(dir, filepath.Base(path)), text, 0o644)
-		}
-		if err != nil {
-			return "", err
-		}
-	}
-	return dir, nil
 }

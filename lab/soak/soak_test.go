@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sheafgrid/sheaf/lab/faults"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -17,7 +18,7 @@ import (
 func TestRoundHasEveryFaultInEachHalfAndRole(t *testing.T) {
 	for seed := range uint64(100) {
 		round := planRound(rand.New(rand.NewPCG(seed, 0)), true)
-		if first := round[0]; first.kind != hangingDisk || first.leader {
+		if first := round[0]; first.kind != faults.HangingDisk || first.leader {
 			t.Errorf("seed %d: the round opens with %+v", seed, first)
 		}
 		for _, k := range faultKinds {
@@ -28,7 +29,7 @@ func TestRoundHasEveryFaultInEachHalfAndRole(t *testing.T) {
 				t.Errorf("seed %d: %s is not in both halves with both roles: %+v", seed, k.kind, round)
 			}
 		}
-		if slices.ContainsFunc(planRound(rand.New(rand.NewPCG(seed, 0)), false), func(f fault) bool { return f.kind == hangingDisk }) {
+		if slices.ContainsFunc(planRound(rand.New(rand.NewPCG(seed, 0)), false), func(f fault) bool { return f.kind == faults.HangingDisk }) {
 			t.Errorf("seed %d: a disk hangs although that fault is left out", seed)
 		}
 	}
@@ -88,9 +89,9 @@ func TestCompareFindsWrongAndMissingOutputs(t *testing.T) {
 }
 
 func TestAnActivityThatNeverHappenedIsNamed(t *testing.T) {
-	r := newReport(1)
+	r := newReport(&faults.Report{})
 	r.BurstUploads, r.BOINCRequests, r.BOINCUploads, r.Pages, r.LiesRejected, r.Forgotten, r.Backups = 1, 1, 1, 1, 1, 1, 1
-	r.Faults = map[faultKind]int{killed: 1, terminated: 1, volunteerKilled: 1}
+	r.Faults = map[faults.Kind]int{faults.Killed: 1, faults.Terminated: 1, faults.VolunteerKilled: 1}
 	got := strings.Join(r.missing([]workload{{project: chainProject}}, false), "; ")
 	if want := "ban; fault sigstop; result in the project chain"; got != want {
 		t.Errorf("got %q, want %q", got, want)

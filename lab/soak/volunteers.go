@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -94,7 +93,7 @@ func (s *soak) auditVolunteers(ctx context.Context, j *job) error {
 	if j.view.Chain != nil {
 		views = make([]protocol.JobView, chainRounds)
 		for i := range views {
-			if err := s.read(ctx, protocol.JobPath(task.RoundID(j.id, 0, uint32(i+1))), &views[i]); err != nil {
+			if err := s.Read(ctx, protocol.JobPath(task.RoundID(j.id, 0, uint32(i+1))), &views[i]); err != nil {
 				return err
 			}
 		}
@@ -107,26 +106,14 @@ func (s *soak) auditVolunteers(ctx context.Context, j *job) error {
 	return nil
 }
 
-// auditAttempts checks that no host was credited twice for a task of a job, and that the job has every result that
-// was acknowledged to a real client. It counts and returns the job's attempts.
-func (s *soak) auditAttempts(ctx context.Context, view protocol.JobView) (attempts map[task.AttemptID]protocol.AttemptView, err error) {
-	var lost, twice []string
-	err = retry(ctx, patience, func() (err error) {
-		if lost, twice, err = s.Audit(view); err == nil {
-			attempts, err = s.Attempts(view)
-		}
-		return err
-	})
+// auditAttempts audits a job, and counts and returns its attempts.
+func (s *soak) auditAttempts(ctx context.Context, view protocol.JobView) (map[task.AttemptID]protocol.AttemptView, error) {
+	attempts, err := s.AuditJob(ctx, view)
 	if err != nil {
 		return nil, err
 	}
-	for _, text := range slices.Concat(lost, twice) {
-		s.problem("job %s: %s", view.Job, text)
-	}
 	s.count(func(r *Report) {
 		r.Growth.Stages += len(view.Levels)
-		r.Lost += len(lost)
-		r.CreditedTwice += len(twice)
 		for _, a := range attempts {
 			switch a.State {
 			case "valid":

@@ -55,8 +55,7 @@ func New(hosts int) (*Bench, error) {
 		publisher: key(0), numbers: map[task.Key]uint64{},
 	}
 	commands := []state.Command{
-		&state.InitCluster{ID: task.ClusterID{1}, Secret: []byte("bench"), Operator: b.publisher, Anyone: true},
-		&state.RaiseVersion{Version: 2}, // jobs go by the rules of today
+		&state.InitCluster{ID: task.ClusterID{1}, Secret: []byte("bench"), Operator: b.publisher, Anyone: true, Version: state.Newest},
 		&state.CreateProject{Request: b.request(b.publisher), Name: "bench", AccountName: "bench"},
 		&state.Publish{Request: b.request(b.publisher), Project: "bench", App: "bench", Program: task.Sum([]byte("program")), Meter: 1},
 	}

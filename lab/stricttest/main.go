@@ -117,6 +117,9 @@ func follow(events io.Reader, allowed *regexp.Regexp, out io.Writer) (passed []t
 			passed = append(passed, e.test)
 			fmt.Fprintf(out, "%s", ownOutput.ReplaceAll(output[e.test], nil))
 			delete(output, e.test)
+		case e.Action == "fail":
+			fmt.Fprintf(out, "%s", output[e.test])
+			delete(output, e.test)
 		case e.Action == "skip":
 			if !allowed.Match(output[e.test]) {
 				problems = errors.Join(problems, fmt.Errorf("%s %s could not run:\n%s", e.Package, e.Test, output[e.test]))
@@ -125,7 +128,7 @@ func follow(events io.Reader, allowed *regexp.Regexp, out io.Writer) (passed []t
 			delete(output, e.test)
 		}
 	}
-	for _, text := range output { // of tests that failed, or never ended
+	for _, text := range output { // of tests that never ended
 		fmt.Fprintf(out, "%s", text)
 	}
 	return passed, problems

@@ -33,18 +33,13 @@ type Story struct {
 
 // Run runs a story in a temporary directory. The volunteer's task 1 fails, and its other tasks print a value.
 func Run(t *testing.T, nodes int, story func(*testing.T, *Story)) {
-	RunOn(t, coordinatortest.New, nodes, story)
-}
-
-// RunOn is like Run, on the cluster that start returns.
-func RunOn(t *testing.T, start func(testing.TB, int) *coordinatortest.Cluster, nodes int, story func(*testing.T, *Story)) {
 	t.Chdir(t.TempDir())
 	synctest.Test(t, func(t *testing.T) {
 		program, err := fs.ReadFile(examples.Files(), "primes/count.wasm")
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := start(t, nodes)
+		c := coordinatortest.New(t, nodes)
 		defer c.Stop()
 		story(t, &Story{c, t, program, c.NewPublisher(1, program), c.NewHost(1, func(k *task.Task) (task.Exit, map[string]string) {
 			if k.Index == 1 {

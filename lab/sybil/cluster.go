@@ -29,10 +29,7 @@ func newNode() (n *node, err error) {
 	if n.cluster, err = virtual.New(n.Now); err != nil {
 		return nil, err
 	}
-	return n, n.apply(
-		&state.InitCluster{ID: clusterID, Secret: []byte("sybil"), Operator: n.cluster.Key(), Anyone: true},
-		&state.RaiseVersion{Version: 2},
-	)
+	return n, n.apply(&state.InitCluster{ID: clusterID, Secret: []byte("sybil"), Operator: n.cluster.Key(), Anyone: true, Version: state.Newest})
 }
 
 // apply carries out commands that nothing speaks against.

@@ -21,9 +21,9 @@ import (
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/lab/memory"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
 const (
@@ -75,9 +75,6 @@ type (
 	alone   struct{ unasked }
 	unasked interface{ requests.Members }
 )
-
-// RaiseVersion has nothing to raise.
-func (alone) RaiseVersion(context.Context) error { return nil }
 
 // counter is where publishers come: a coordinator's handlers, before such a disk.
 type counter struct {
@@ -174,7 +171,8 @@ func lines(size int) []byte {
 // jobOfLines stores a file of some size, and returns a job that is split by its lines.
 func (c *counter) jobOfLines(ctx context.Context, size int) (*task.JobSpec, error) {
 	file := lines(size)
-	index, err := publisher.BuildLineIndex(ctx, bytes.NewReader(file), 1024, func(page []byte) error { return c.store(ctx, page) })
+	indexer := indexing.NewIndexer(1024, 0, func(page []byte) error { return c.store(ctx, page) })
+	index, err := indexer.Index(ctx, bytes.NewReader(file))
 	if err != nil {
 		return nil, err
 	}

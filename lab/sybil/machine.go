@@ -3,7 +3,6 @@ package sybil
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/wire"
@@ -43,7 +42,7 @@ func (m *machine) call(ctx context.Context, want int, reports []protocol.Report)
 	m.number++
 	e := protocol.Envelope{Key: m.key, Opened: m.fleet.now, Number: m.number, Purpose: protocol.PurposeExchange, Payload: wire.Marshal(&x)}
 	var r protocol.ExchangeReply
-	if err := m.fleet.dispatcher.Exchange(ctx, netip.MustParsePrefix("192.0.2.0/24"), &e, &r); err != nil {
+	if err := m.fleet.dispatcher.Exchange(ctx, &e, &r); err != nil {
 		return err
 	}
 	m.held = slices.DeleteFunc(m.held, func(a held) bool { return slices.Contains(r.Cancel, a.ID) })

@@ -50,10 +50,7 @@ func newCluster(w *World) (*cluster, error) {
 	w.people = append(w.people, identity{group: honest}) // no host has number 0
 	spec, p := c.spec(), w.scenario.Publisher
 	c.publisher = owner{Publisher: p, key: c.Key(), computed: map[uint64]bool{}, ended: p.Sample == NoSample}
-	commands := []state.Command{&state.InitCluster{ID: task.ClusterID{1}, Secret: binary.AppendUvarint(nil, w.scenario.Seed), Operator: c.publisher.key, Anyone: true}}
-	for version := uint16(2); version <= state.Newest; version++ {
-		commands = append(commands, &state.RaiseVersion{Version: version})
-	}
+	commands := []state.Command{&state.InitCluster{ID: task.ClusterID{1}, Secret: binary.AppendUvarint(nil, w.scenario.Seed), Operator: c.publisher.key, Anyone: true, Version: state.Newest}}
 	for _, command := range append(commands,
 		&state.CreateProject{Request: c.request(), Name: "sim", AccountName: "sim"},
 		&state.Publish{Request: c.request(), Project: "sim", App: "sim", Program: spec.Program, Meter: spec.Meter},

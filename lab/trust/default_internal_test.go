@@ -133,7 +133,7 @@ func TestLongTasksLimitWhatASampleReports(t *testing.T) {
 	}
 }
 
-// The runs are those of sheaf sim trust --table examples/scenarios/beyond --seeds 500.
+// The runs are those of sheaf-lab sim trust --table examples/scenarios/beyond --seeds 500.
 func TestFewDefaultStatementsAreFalse(t *testing.T) {
 	needsLong(t)
 	const seeds = 500

@@ -25,7 +25,6 @@ type Module struct {
 // Kinds of what is imported or exported.
 const (
 	KindFunction = 0
-	KindTable    = 1
 	KindMemory   = 2
 	KindGlobal   = 3
 )
