@@ -131,13 +131,10 @@ func (f *listFlags) list(a *app, want protocol.Appear) error {
 		Team     string   `json:"team,omitempty"`
 	}{told, want.Name, want.Team})
 	for _, name := range told {
-		switch {
-		case want.Name == "":
+		if want.Name == "" {
 			a.Say("You are not listed at %s.", name)
-		case want.Team != "":
-			a.Say("You are listed at %s as %s, on team %s. To remove your name: sheaf client hide", name, want.Name, want.Team)
-		default:
-			a.Say("You are listed at %s as %s. To remove your name: sheaf client hide", name, want.Name)
+		} else {
+			a.Say("You are listed at %s as %s. To remove your name: sheaf client hide", name, control.Listing{Name: want.Name, Team: want.Team})
 		}
 	}
 	return nil

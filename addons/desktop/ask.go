@@ -71,3 +71,19 @@ func notRunning(err error) error {
 	}
 	return err
 }
+
+// sayKnown prints each text that is not empty.
+func sayKnown(a *app, texts ...string) {
+	for _, text := range texts {
+		if text != "" {
+			a.Say("%s", text)
+		}
+	}
+}
+
+// itemIfKnown prints an item, unless its text is empty.
+func itemIfKnown(a *app, name, text string) {
+	if text != "" {
+		a.Item(name, "%s", text)
+	}
+}

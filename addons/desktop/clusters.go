@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/service"
+	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -33,7 +34,7 @@ func (c *joinCommand) Run(a *app) error {
 	if c.Weight < 1 || c.Weight > plan.MaxWeight {
 		return terminal.Usagef("--weight %d: expected 1 to %d", c.Weight, plan.MaxWeight)
 	}
-	s, running, err := c.ask(a, nil)
+	s, _, err := c.ask(a, nil)
 	if err != nil {
 		return err
 	}
@@ -46,39 +47,51 @@ func (c *joinCommand) Run(a *app) error {
 	if err != nil {
 		return fmt.Errorf("cannot identify the cluster: %w", err)
 	}
-	first := control.Cluster{ID: s.Cluster, First: s.Code != control.CodeLeft || !s.Cluster.IsZero()}
-	if !running {
-		manage.ReadJournal(c.Data, &first)
-	} else if len(s.Clusters) > 0 {
-		first = s.Clusters[0]
-	}
-	if s.Code == control.CodeSetup {
-		first.ID = view.Cluster
-	}
-	if first.First && first.ID.IsZero() {
-		return errors.New("the client has not reached its first cluster yet, so it cannot tell whether this is a different cluster. Try again later")
-	}
-	j := control.Join{URL: c.URL, ID: view.Cluster, Weight: c.Weight, Allow: c.Allow, First: first.First && first.ID == view.Cluster}
-	if len(c.AllowNative) == 0 && slices.ContainsFunc(s.Clusters, func(k control.Cluster) bool { return k.ID == j.ID }) {
+	j := control.Join{URL: c.URL, ID: view.Cluster, Weight: c.Weight, Allow: c.Allow, Native: c.AllowNative, First: view.Cluster == s.Cluster}
+	joined := slices.IndexFunc(s.Clusters, func(k control.Cluster) bool { return k.ID == j.ID })
+	switch {
+	case len(s.Clusters) > 0 && s.Clusters[0].ID.IsZero():
+		return steer.ErrFirstUnknown
+	case joined < 0:
+		return c.add(a, s, j, callsItself(view))
+	case len(c.AllowNative) == 0:
 		return c.move(a, j)
 	}
+	cluster := s.Clusters[joined].Name // matched by ID, so that consent cannot go to another cluster's project (V2)
+	if s.Clusters[joined].First {
+		cluster = ""
+	}
+	native := control.AppendFull(nil, cluster, c.AllowNative...)
+	err = c.changeAndShow(a, control.Change{Allow: control.AppendFull(nil, cluster, c.Allow...), AllowNative: native}, func(control.Rules) { sayGranted(a, native) })
+	if err == nil {
+		c.checkAllowed(a, native)
+	}
+	return err
+}
+
+// add joins a new cluster. about is a sentence on the cluster, or "".
+func (c *joinCommand) add(a *app, before control.Status, j control.Join, about string) error {
 	address := plan.AddressOf(c.URL)
-	done := fmt.Sprintf("The client now also computes for %s, with a weight of %d.", address, c.Weight)
-	example := control.Full("PROJECT", address)
-	if j.First {
-		example = "PROJECT"
+	cluster := address
+	if j.First || before.Code == control.CodeSetup {
+		cluster = ""
 	}
-	if s.NeedsCluster() {
-		done = fmt.Sprintf("The client now computes for %s.", address)
-	}
-	done += callsItself(view)
-	if len(c.AllowNative) > 0 {
-		return c.enlist(a, j.Enlist(c.AllowNative, s.Clusters), done)
-	}
-	if len(c.Allow) == 0 {
-		done += fmt.Sprintf(" None of its projects are allowed yet. To allow one: sheaf client allow %s", example)
-	}
-	return c.change(a, control.Change{Join: &j}, done)
+	return c.changeAndShow(a, control.Change{Join: &j}, func(now control.Rules) {
+		if before.NeedsCluster() {
+			a.Say("The client now computes for %s.%s", address, about)
+		} else {
+			a.Say("The client now also computes for %s, with a weight of %d.%s", address, c.Weight, about)
+		}
+		if len(j.Native) > 0 {
+			names := control.AppendFull(nil, address, j.Native...)
+			if !slices.Contains(now.Native, names[0]) { // the client has taken the cluster as its first one
+				names = j.Native
+			}
+			sayGranted(a, names)
+		} else if len(j.Allow) == 0 {
+			a.Say("None of its projects are allowed yet. To allow one: sheaf client allow %s", control.Full("PROJECT", cluster))
+		}
+	})
 }
 
 // move switches the client to its cluster's new address.
@@ -99,20 +112,6 @@ func (c *joinCommand) move(a *app, to control.Join) error {
 	}
 	sayIfStopped(a, running)
 	return nil
-}
-
-// enlist applies a change that allows native programs, and prints joined if the cluster is new.
-func (c *joinCommand) enlist(a *app, change control.Change, joined string) error {
-	err := c.changeAndShow(a, change, func(control.Rules) {
-		if change.Join != nil {
-			a.Say("%s", joined)
-		}
-		sayGranted(a, change.AllowNative)
-	})
-	if err == nil && change.Join == nil { // a new cluster has not listed its projects yet
-		c.checkAllowed(a, change.AllowNative)
-	}
-	return err
 }
 
 type clustersCommand struct {
@@ -145,7 +144,7 @@ func (c *clustersCommand) Run(a *app) error {
 		if k.Seconds > 0 {
 			had = fmt.Sprintf("%s, %d %%", control.SecondsText(k.Seconds), k.Part)
 		}
-		rows = append(rows, []string{withoutPins(k.Name), fmt.Sprint(k.Weight), had, fmt.Sprint(k.Runs), k.Text})
+		rows = append(rows, []string{control.Unpinned(k.Name), fmt.Sprint(k.Weight), had, fmt.Sprint(k.Runs), k.Text})
 	}
 	a.Table([]string{"CLUSTER", "WEIGHT", "RECENT USE", "RUNNING", ""}, rows)
 	return nil

@@ -1,7 +1,8 @@
 // Package desktop implements "sheaf client": the commands that run a volunteer's client, and that inspect and control
-// it from another process. Start reading at package steer, which runs an agent for each cluster. Commands reach it
-// through package control, and browsers through package page. Packages settings and rules read and store the owner's
-// choices, machine reads the sensors, and service, supervise and update keep the client running and up to date.
+// it from another process. Start reading at package steer, which runs an agent for each cluster. Package control is the
+// model of what that client is doing, with the words for it; the commands here, package page and package tray only lay
+// it out. Packages settings and rules read and store the owner's choices, machine reads the sensors, and service,
+// supervise and update keep the client running and up to date.
 //
 // # What it needs from the core
 //

@@ -53,9 +53,7 @@ func (c *doctorCommand) Run(a *app) error {
 			result.Findings = append(result.Findings, f)
 			result.OK = result.OK && f.OK
 			a.Item(f.Heading(), "%s", f.Text)
-			if f.Remedy != "" {
-				a.Item("", "%s", f.Remedy)
-			}
+			itemIfKnown(a, "", f.Remedy)
 		},
 	}.Run(a.Context)
 	if err != nil {

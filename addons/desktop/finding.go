@@ -1,7 +1,6 @@
 package desktop
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -82,12 +81,8 @@ func (c *browseCommand) Run(a *app) error {
 func (c *browseCommand) show(a *app, survey *directory.Survey) {
 	for _, k := range survey.Clusters {
 		a.Say("%s", k.Address())
-		if k.Name != "" {
-			a.Item("name", "%s", k.Name)
-		}
-		if k.Institution != "" {
-			a.Item("run by", "%s", k.Institution)
-		}
+		itemIfKnown(a, "name", k.Name)
+		itemIfKnown(a, "run by", k.Institution)
 		a.Item("projects", "%s", k.ProjectsText())
 		if k.Load != nil {
 			a.Item("load", "%s", k.Load)
@@ -226,12 +221,10 @@ func (c *followCommand) request(a *app) (q control.Follow, err error) {
 // confirm explains what following does, and asks for consent.
 func (c *followCommand) confirm(a *app, s *control.Succession, allow []string) error {
 	a.Say("%s", s.Text())
-	if s.Message != "" {
-		a.Item("message", "%s", s.Message)
-	}
+	itemIfKnown(a, "message", s.Message)
 	a.Item("verified", "your cluster signed the notice, and %s has the key that it names", directory.Short(s.URL))
 	for _, p := range firstN(s.Projects, 20) {
-		a.Item("project", "%s: %s", p.Name, quantity.Clip(cmp.Or(p.About, "no description"), 200))
+		a.Item("project", "%s: %s", p.Name, quantity.Clip(p.Summary(), 200))
 	}
 	a.Say("\nIf you follow:")
 	for _, text := range s.Effects() {
@@ -248,13 +241,4 @@ func (c *followCommand) confirm(a *app, s *control.Succession, allow []string) e
 		return terminal.Usagef("nothing was changed; to follow, choose the successor's projects with --allow PROJECT, or --allow all")
 	}
 	return a.Confirm(c.Yes, "Follow?")
-}
-
-// sayClosings prints the closing notices that the owner has not answered.
-func sayClosings(a *app, s control.Status) {
-	for _, k := range s.Clusters {
-		if k.Closing != nil && !k.Closing.Declined {
-			a.Say("%s", k.Closing.Question())
-		}
-	}
 }

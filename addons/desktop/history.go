@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/protocol"
 )
 
 // savedDiary returns the diary on disk if err says that the client is not running. It returns nil for any other error,
@@ -44,35 +45,18 @@ func (c *creditCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	s, _, _ := c.ask(a, nil) // the credit is useful without the partners
-	partners := crediting(s)
-	var claims []control.ClusterCredit
-	for _, p := range partners {
-		t := p.Totals.Account
-		claims = append(claims, control.ClusterCredit{Name: p.Name, Total: t.Credit, Valid: t.Valid, Pending: t.PendingCredit, PendingResults: t.PendingResults})
-	}
-	a.Print(struct {
-		control.Credit
-		Partners []control.ClusterCredit `json:"partners,omitempty"`
-	}{credit, claims})
+	a.Print(credit)
+	s, _, _ := c.ask(a, nil) // the credit is useful without the status
 	if credit.Trouble != "" {
 		a.Say("Cannot get the status of the latest results from the cluster: %s.", credit.Trouble)
 	}
-	if credit.PendingResults > 0 {
-		a.Say("%s credit is pending, for %s that the cluster has yet to confirm.", groupedText(credit.Pending), terminal.Plural(credit.PendingResults, "result"))
-	}
-	if credit.Total > 0 || credit.Trouble == "" {
-		a.Say("%s credit%s, for %s found to be valid.", groupedText(credit.Total), atHome(s), terminal.Plural(credit.Valid, "result"))
+	if credit.Trouble == "" || credit.Tally != (protocol.Tally{}) {
+		a.Say("Credit: %s", s.OwnCredit(credit.Tally))
 	}
 	for _, k := range credit.Clusters {
-		a.Say("  %s: %s credit, for %s.", k.Name, groupedText(k.Total), terminal.Plural(k.Valid, "result"))
+		a.Say("  %s: %s.", control.Unpinned(k.Name), control.CreditText(k.Tally, ""))
 	}
-	if own, account, _ := s.Tallies(); account.Valid > max(own.Valid, credit.Valid) {
-		a.Say("Your account has %s credit, for %s, including other machines and any earlier work as a lent machine.", groupedText(account.Credit), terminal.Plural(account.Valid, "result"))
-	}
-	for i, k := range claims {
-		a.Say("Separately, partner %s reports that your account has %s credit, for %s, and %s pending.", partners[i].Label(), groupedText(k.Total), terminal.Plural(k.Valid, "result"), groupedText(k.Pending))
-	}
+	sayKnown(a, s.OtherCredit()...)
 	if credit.Wrong > 0 {
 		a.Say("%s different from what other volunteers computed. The usual causes are faulty memory and overclocking.", terminal.Count(credit.Wrong, "result was", "results were"))
 	}
@@ -90,7 +74,7 @@ func sayHistory(a *app, credit control.Credit) {
 	}
 	var days, results [][]string
 	for _, d := range firstN(credit.Days, shownDays) {
-		days = append(days, []string{d.Day, groupedText(int64(d.Results)), groupedText(d.Credit)})
+		days = append(days, []string{d.Day, control.Grouped(int64(d.Results)), control.Grouped(d.Credit)})
 	}
 	sayTable(a, days, "DAY", "RESULTS", "CREDIT")
 	for _, r := range firstN(credit.Results, shownResults) {
@@ -119,16 +103,13 @@ func (c *energyCommand) Run(a *app) error {
 		return nil
 	}
 	var rows [][]string
-	total := diary.Day{}
-	for _, d := range days {
-		total.Add(d)
-		if len(rows) < 31 {
-			rows = append(rows, []string{d.Day, fmt.Sprint(d.Results), quantity.DurationText(d.CPU), d.Energy(), cmp.Or(d.Carbon(), "-"), d.How()})
-		}
+	for _, d := range firstN(days, 31) {
+		rows = append(rows, []string{d.Day, fmt.Sprint(d.Results), quantity.DurationText(d.CPU), d.Energy(), cmp.Or(d.Carbon(), "-"), d.How()})
 	}
-	a.Say("%s for %s of CPU time, %s.", total.Energy(), quantity.DurationText(total.CPU), strings.TrimSpace(total.How()))
+	total := diary.Sum(days)
+	a.Say("%s for %s of CPU time, %s.", total.Energy(), quantity.DurationText(total.CPU), total.How())
 	if total.Priced > 0 {
-		a.Say("%s of CO2e%s. Carbon intensity: %s.", total.Carbon(), total.Unpriced(), strings.Join(total.Said, "; "))
+		a.Say("%s of CO2e. %s", total.Carbon(), total.Sources())
 	} else {
 		a.Say("To see CO2e emissions, set your country: sheaf client set power_region=DE")
 	}
@@ -146,6 +127,3 @@ func sayTable(a *app, rows [][]string, head ...string) {
 
 // firstN returns at most n elements from the start of a list.
 func firstN[T any](list []T, n int) []T { return list[:min(len(list), n)] }
-
-// groupedText formats a number with thousands separators. A negative number is shown as zero.
-func groupedText(n int64) string { return quantity.Grouped(uint64(max(0, n))) }

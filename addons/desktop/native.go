@@ -16,38 +16,27 @@ func sayGranted(a *app, names []string) {
 	a.Say("To withdraw this permission: sheaf client deny %s --native", strings.Join(names, " "))
 }
 
-// sayObstacles warns about consent that has no effect on this machine.
-func sayObstacles(a *app, projects []control.Project) {
-	for _, p := range projects {
-		if p.Native && p.Obstacle() != "" {
-			a.Say("You allow native programs from %s, but this machine cannot run them: %s.", withoutPins(p.Name), p.Obstacle())
-		}
-	}
-}
-
-// sayRequests lists the projects that are waiting for consent to native programs.
+// sayRequests lists the projects whose native programs wait for consent, or cannot run despite it.
 func sayRequests(a *app, projects []control.Project) {
-	sayObstacles(a, projects)
-	waiting := slices.DeleteFunc(slices.Clone(projects), func(p control.Project) bool { return !p.AwaitsConsent() })
-	if len(waiting) == 0 {
-		return
+	waiting := slices.DeleteFunc(slices.Clone(projects), func(p control.Project) bool {
+		return !p.AwaitsConsent() && (!p.Native || p.Obstacle() == "")
+	})
+	if len(waiting) > 0 {
+		a.Say("")
 	}
-	a.Say("")
-	possible := false
+	risk := ""
 	for _, p := range firstN(waiting, maxRequests) {
 		if p.Obstacle() != "" {
-			a.Say("Project %s asks to run native programs, but this machine cannot run them: %s.", withoutPins(p.Name), p.Obstacle())
+			a.Say("Project %s has native programs, but this machine cannot run them: %s.", control.Unpinned(p.Name), p.Obstacle())
 			continue
 		}
-		a.Say("Project %s asks to run native programs. To agree: sheaf client allow %[1]s --native", withoutPins(p.Name))
-		possible = true
+		a.Say("Project %s asks to run native programs. To agree: sheaf client allow %[1]s --native", control.Unpinned(p.Name))
+		risk = control.NativeRisk
 	}
 	if len(waiting) > maxRequests {
 		a.Say("To see all %d requests: sheaf client open", len(waiting))
 	}
-	if possible {
-		a.Say("%s", control.NativeRisk)
-	}
+	sayKnown(a, risk)
 }
 
 // withoutPermissions removes --allow, --allow-native and --partners from a command line. A client that restarts itself

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
 type partnersCommand struct {
@@ -99,26 +100,15 @@ func (c *partnersCommand) list(a *app, s control.Status, running bool) {
 		if p.Seconds > 0 {
 			a.Item("computed", "%s in the last seven days", control.SecondsText(p.Seconds))
 		}
-		if t := p.Totals; t != nil {
-			a.Item("credit", "%s confirmed and %s pending for your account, according to the partner", groupedText(t.Account.Credit), groupedText(t.Account.PendingCredit))
+		itemIfKnown(a, "credit", p.CreditText())
+		var names []string
+		for _, project := range p.Projects(projects) {
+			if !project.Allowed {
+				names = append(names, project.Short())
+			}
 		}
-		if names := notAllowed(projects, p.Name); len(names) > 0 {
-			a.Item("not allowed", "%s", strings.Join(names, ", "))
-		}
+		itemIfKnown(a, "not allowed", quantity.List(names, maxRequests))
 	}
-}
-
-// notAllowed returns the first few projects of a partner that may not run.
-func notAllowed(projects []control.Project, partner string) (names []string) {
-	for _, p := range projects {
-		if name, found := strings.CutSuffix(p.Name, "@"+partner); found && p.Partner && !p.Allowed {
-			names = append(names, name)
-		}
-	}
-	if len(names) > maxRequests {
-		return append(names[:maxRequests], "and more: sheaf client projects")
-	}
-	return names
 }
 
 // sayPartnerSummary prints the status line about partners, if there are any.
@@ -129,20 +119,4 @@ func sayPartnerSummary(a *app, s control.Status) {
 	} else if len(s.Partners) > 0 {
 		a.Item("partners", "off; %d listed. More: sheaf client partners", len(s.Partners))
 	}
-}
-
-// crediting returns the partners that say the account has earned credit, which is never added to a total. The host's own
-// figure would mislead, because it starts from zero with each new agreement.
-func crediting(s control.Status) []control.Partner {
-	return slices.DeleteFunc(slices.Clone(s.Partners), func(p control.Partner) bool {
-		return p.Totals == nil || p.Totals.Account.Valid == 0 && p.Totals.Account.PendingResults == 0
-	})
-}
-
-// atHome qualifies a total of credit if the machine may also have worked for partners.
-func atHome(s control.Status) string {
-	if s.Rules.Partners || len(s.Partners) > 0 {
-		return " at home"
-	}
-	return ""
 }

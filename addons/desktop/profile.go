@@ -1,15 +1,10 @@
 package desktop
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
-	"github.com/sheafgrid/sheaf/addons/desktop/steer"
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
@@ -20,10 +15,8 @@ func sayProfiles(a *app, clusters []control.Cluster) {
 		if p == nil {
 			continue
 		}
-		a.Item("cluster", "%s", joinKnown(": ", steer.Unpinned(k.Name), joinKnown(", run by ", p.Name, p.Institution)))
-		if p.Contact != "" {
-			a.Item("contact", "%s", p.Contact)
-		}
+		a.Item("cluster", "%s", control.JoinKnown(": ", control.Unpinned(k.Name), control.JoinKnown(", run by ", p.Name, p.Institution)))
+		itemIfKnown(a, "contact", p.Contact)
 		for _, item := range p.News {
 			a.Item("news", "%s (%s)", item.Title, time.UnixMilli(int64(item.Posted)).UTC().Format(time.DateOnly))
 		}
@@ -36,10 +29,8 @@ func sayOutcomes(a *app, projects []control.Project) {
 		if p.People == "" && len(p.Links) == 0 {
 			continue
 		}
-		a.Say("\n%s", joinKnown(": ", steer.Unpinned(p.Name), p.Title))
-		if p.People != "" {
-			a.Item("people", "%s", p.People)
-		}
+		a.Say("\n%s", control.JoinKnown(": ", control.Unpinned(p.Name), p.Title))
+		itemIfKnown(a, "people", p.People)
 		for _, link := range p.Links {
 			a.Item("link", "%s %s", link.URL, link.Title)
 		}
@@ -53,15 +44,4 @@ func callsItself(view protocol.ClusterView) string {
 		return ""
 	}
 	return fmt.Sprintf(" The cluster calls itself %q.", name)
-}
-
-// summaryOf describes a project in one line, from a cluster's unchecked text.
-func summaryOf(p protocol.ProjectView) string {
-	description := quantity.Clip(quantity.Printable(p.Description), protocol.MaxDescription)
-	return cmp.Or(joinKnown(": ", p.Profile.Sanitized().Title, description), "no description")
-}
-
-// joinKnown joins the parts that are not empty.
-func joinKnown(separator string, parts ...string) string {
-	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), separator)
 }

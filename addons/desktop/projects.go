@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
-	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 )
@@ -32,7 +31,7 @@ func (c *projectsCommand) Run(a *app) error {
 		case p.Allowed:
 			state = "yes"
 		}
-		rows = append(rows, []string{steer.Unpinned(p.Name), state, percentCell(p.Part), cmp.Or(p.Class, "-"), groupedText(p.Credit), joinKnown(": ", p.Title, p.About)})
+		rows = append(rows, []string{control.Unpinned(p.Name), state, percentCell(p.Part), cmp.Or(p.Class, "-"), control.Grouped(p.Credit), p.Summary()})
 	}
 	a.Table([]string{"PROJECT", "ALLOWED", "PART", "CLASS", "TOTAL CREDIT", "DESCRIPTION"}, rows)
 	sayOutcomes(a, projects)
@@ -93,33 +92,31 @@ func (f *dataFlag) checkAllowed(a *app, names []string) {
 	names = slices.Clone(names)
 	for i := range names {
 		names[i] = s.Qualify(names[i])
+		sayKnown(a, unknownProject(names[i], projects))
 	}
-	sayUnknown(a, names, projects)
 	sayRequests(a, slices.DeleteFunc(projects, func(p control.Project) bool { return !slices.Contains(names, p.Name) }))
 }
 
-// sayUnknown warns about allowed names that are not projects of the cluster.
-func sayUnknown(a *app, allowed []string, projects []control.Project) {
-	var names []string
-	classes := map[string][]string{}
+// unknownProject returns a warning with a suggestion if a name is not that of a known project, and "" otherwise.
+func unknownProject(name string, projects []control.Project) string {
+	var names, ofClass []string
 	for _, p := range projects {
 		if p.Known {
 			names = append(names, p.Name)
-			classes[p.Class] = append(classes[p.Class], p.Name)
+		}
+		if p.Class == name {
+			ofClass = append(ofClass, p.Name)
 		}
 	}
-	for _, p := range allowed {
-		switch meant := yamlfile.Nearest(p, names); {
-		case slices.Contains(names, p):
-		case len(classes[p]) > 0:
-			a.Say("%s is a class, not a project. To allow its current projects: sheaf client allow %s", p, strings.Join(classes[p], " "))
-		case p == control.All, strings.HasPrefix(p, control.All+"@"):
-		case meant != "":
-			a.Say("The cluster has no project %s; did you mean %s?", p, meant)
-		default:
-			a.Say("The cluster has no project %s yet.", p)
-		}
+	switch meant := yamlfile.Nearest(name, names); {
+	case slices.Contains(names, name), name == control.All, strings.HasPrefix(name, control.All+"@"):
+		return ""
+	case len(ofClass) > 0:
+		return name + " is a class, not a project. To allow its current projects: sheaf client allow " + strings.Join(ofClass, " ")
+	case meant != "":
+		return "The cluster has no project " + name + "; did you mean " + meant + "?"
 	}
+	return "The cluster has no project " + name + " yet."
 }
 
 type denyCommand struct {

@@ -1,7 +1,6 @@
 package desktop
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,8 +18,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
-	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
-	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -32,12 +29,12 @@ func (c *RunCommand) introduce(ctx context.Context, a *app, log *slog.Logger, ru
 		return cluster, nil // with --setup, the page does the introduction
 	}
 	if rules.LeftAll() {
-		a.Say("You have left every cluster, so nothing will run. %s", control.Remedies[control.CodeLeft])
+		a.Say("You have left every cluster, so nothing will run. %s", control.Status{Code: control.CodeLeft}.Remedy())
 		return cluster, nil
 	}
 	if rules.Left {
 		for _, k := range rules.Clusters {
-			a.Say("Connecting to %s.", steer.Unpinned(k.Name()))
+			a.Say("Connecting to %s.", control.Unpinned(k.Name()))
 			sayAllowed(a, rules.Of(k.ID), nil)
 		}
 		return cluster, nil
@@ -67,13 +64,12 @@ func (c *RunCommand) introduce(ctx context.Context, a *app, log *slog.Logger, ru
 	case err != nil:
 		return cluster, err
 	}
-	projects := []protocol.ProjectView{}
-	if err := r.GetJSON(ctx, protocol.PathProjects, &projects, nil); err != nil {
+	projects, err := steer.ReadProjects(ctx, r.GetSmallJSON, nil)
+	if err != nil {
 		return view.Cluster, nil // the client learns about the projects later
 	}
-	projects = slices.DeleteFunc(projects, func(p protocol.ProjectView) bool { return task.CheckHandle(p.Name) != nil })
-	if text := missingProject(c.RefereeFor, projects); c.RefereeFor != "" && text != "" {
-		return view.Cluster, fmt.Errorf("--referee-for %s: %s A project is created with its first job, so submit a job with the same account first", c.RefereeFor, text)
+	if text := unknownProject(c.RefereeFor, projects); c.RefereeFor != "" && text != "" {
+		return view.Cluster, fmt.Errorf("--referee-for %s: %s\nA project is created with its first job, so submit a job with the same account first", c.RefereeFor, text)
 	}
 	a.Say("Cluster %s.%s", view.Cluster, callsItself(view))
 	sayAllowed(a, rules, projects)
@@ -82,38 +78,31 @@ func (c *RunCommand) introduce(ctx context.Context, a *app, log *slog.Logger, ru
 
 // sayAllowed prints which projects will run, and within which limits. projects lists the cluster's projects, and is nil
 // if the cluster could not be asked.
-func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
+func sayAllowed(a *app, rules plan.Rules, projects []control.Project) {
 	if rules.Paused && (rules.PausedUntil.IsZero() || time.Now().Before(rules.PausedUntil)) {
 		a.Say("The client is paused. To resume: sheaf client resume")
 	}
 	here := machine.ForTasks(0)
 	a.Say("Using up to %s at the lowest priority, and up to %s of memory per task, the client will run:", terminal.Plural(rules.Cores, "core"), quantity.BytesText(here.Offers(&rules)))
+	var available []string
 	for _, p := range projects {
+		available = append(available, p.Name)
 		if rules.Allows(p.Name) {
-			a.Say("    %-20s %s (by %s...)", p.Name, summaryOf(p), p.Owner.String()[:12])
+			a.Say("    %-20s %s (by %.12s...)", p.Name, p.Summary(), p.Owner)
 		}
 	}
-	switch {
-	case rules.AllowAll && projects == nil:
-		a.Say("    every project of the cluster, because you allowed all projects.")
-	case rules.AllowAll && len(projects) == 0:
-		a.Say("    every future project, because you allowed all. The cluster has none yet.")
-	case rules.AllowAll:
-		a.Say("    and every future project, because you allowed all projects.")
-	case len(rules.Allow) == 0:
-		text := "nothing: you have not allowed any projects."
+	if projects == nil && len(rules.Allow) > 0 {
+		a.Say("    %s", strings.Join(rules.Allow, ", "))
+	}
+	if rules.AllowAll {
+		a.Say("    every project of the cluster, including future ones, because you allowed all.")
+	} else if len(rules.Allow) == 0 {
+		a.Say("    nothing: you have not allowed any projects. To allow one while the client is running: sheaf client allow NAME (or all)")
+		itemIfKnown(a, "available", quantity.List(available, 20))
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(rules.Allow, rules.Native)))) {
 		if projects != nil {
-			text += " Available projects: " + projectNames(projects) + "."
-		}
-		a.Say("    %s You can allow projects while the client is running: sheaf client allow NAME (or all).", text)
-	}
-	named := slices.Concat(rules.Allow, rules.Native)
-	slices.Sort(named)
-	for _, name := range slices.Compact(named) {
-		if projects == nil {
-			a.Say("    %s", name)
-		} else if text := missingProject(name, projects); text != "" {
-			a.Say("    %-20s %s", name, text)
+			sayKnown(a, unknownProject(name, projects))
 		}
 	}
 	if len(rules.Native) > 0 {
@@ -128,9 +117,7 @@ func sayAllowed(a *app, rules plan.Rules, projects []protocol.ProjectView) {
 	if text := settings.DescribeWhen(&rules.When); text != "" {
 		a.Say("When: %s. To change this, use sheaf client preset or sheaf client set.", text)
 	}
-	for _, text := range limitWarnings(rules, here) {
-		a.Say("%s", text)
-	}
+	sayKnown(a, limitWarnings(rules, here)...)
 }
 
 // limitWarnings returns warnings about limits that the owner probably did not intend.
@@ -151,29 +138,4 @@ func excessWarnings(rules plan.Rules, m *plan.Machine) (texts []string) {
 		texts = append(texts, fmt.Sprintf("This machine has only %s available for tasks, so no task can use more than that.", quantity.BytesText(m.Memory)))
 	}
 	return texts
-}
-
-// missingProject returns a warning with a suggestion if the cluster has no project of this name, and "" otherwise.
-func missingProject(name string, projects []protocol.ProjectView) string {
-	names := namesOf(projects)
-	if slices.Contains(names, name) {
-		return ""
-	}
-	text := "this cluster has no such project yet"
-	if meant := yamlfile.Nearest(name, names); meant != "" {
-		return text + "; did you mean " + meant + "?"
-	}
-	return text + "; it has " + projectNames(projects) + "."
-}
-
-// projectNames lists the first 20 projects, or says that there are none.
-func projectNames(projects []protocol.ProjectView) string {
-	return cmp.Or(strings.Join(firstN(namesOf(projects), 20), ", "), "none yet")
-}
-
-func namesOf(projects []protocol.ProjectView) (names []string) {
-	for _, p := range projects {
-		names = append(names, p.Name)
-	}
-	return names
 }

@@ -46,7 +46,7 @@ func (s *session) open(a *app) (cluster task.ClusterID, stopped bool, err error)
 	}
 	starting, started := a.Context, func() bool { return false }
 	if !onTrial() {
-		starting, started = supervise.Starting(a.Context, s.Data)
+		starting, started = supervise.StandIn(a.Context, s.Data)
 	}
 	defer started()
 	here := machine.ForTasks(s.sensors.Known(time.Now()))
@@ -136,7 +136,7 @@ func (s *session) tell(e client.Event) {
 func (s *session) serve(a *app, servePage func(context.Context)) error {
 	ctx, stop := context.WithCancel(a.Context)
 	defer stop()
-	var restart func(*app) error
+	var restart func() error
 	notify := s.simulation == nil && s.Lie == 0 && !urgent() && !onTrial() // demos, tests and trials have no owner to notify
 	var before control.Status
 	err := s.owner.Serve(ctx, notify, s.sensors.Run, servePage, s.followSimulation, s.sampleProject,
@@ -146,16 +146,17 @@ func (s *session) serve(a *app, servePage func(context.Context)) error {
 		},
 		func(ctx context.Context) { s.screen.follow(ctx, s.owner) },
 		func(ctx context.Context) {
-			if restart = awaitUpdate(ctx, s.owner); restart != nil {
+			restart = awaitUpdate(ctx, a, s.owner)
+			if restart != nil {
 				s.restarting.Store(true)
 				stop()
 			}
 		})
-	kept := len(s.owner.Status().Tasks)
+	kept := s.owner.Kept()
 	err = errors.Join(err, s.owner.Close())
 	s.screen.end()
 	if err == nil && a.Context.Err() == nil && restart != nil {
-		err = restart(a)
+		err = restart()
 	}
 	if a.Context.Err() == nil || err != nil && !errors.Is(err, context.Canceled) {
 		return err

@@ -7,30 +7,30 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/protocol"
 )
 
 // The volunteer is told what will run, even if the cluster has no projects or cannot be reached.
 func TestSayAllowed(t *testing.T) {
-	some := []protocol.ProjectView{{Name: "mine", Description: "counting"}, {Name: "yours"}}
+	some := []control.Project{{Name: "mine", About: "counting", Known: true}, {Name: "yours", Known: true}}
 	for _, c := range []struct {
 		name     string
 		rules    plan.Rules
-		projects []protocol.ProjectView
+		projects []control.Project
 		want     []string
 		never    string
 	}{
-		{"all of some", plan.Rules{Projects: plan.Projects{AllowAll: true}}, some, []string{"mine                 counting (by ", "yours                no description", "and every future project"}, "none yet"},
-		{"all of none", plan.Rules{Projects: plan.Projects{AllowAll: true}}, []protocol.ProjectView{}, []string{"    every future project, because you allowed all. The cluster has none yet."}, "    and"},
+		{"all of some", plan.Rules{Projects: plan.Projects{AllowAll: true}}, some, []string{"mine                 counting (by ", "yours                no description", "including future ones"}, "none yet"},
+		{"all of none", plan.Rules{Projects: plan.Projects{AllowAll: true}}, []control.Project{}, []string{"    every project of the cluster, including future ones"}, "    and"},
 		{"all, unasked", plan.Rules{Projects: plan.Projects{AllowAll: true}}, nil, []string{"    every project of the cluster"}, "none yet"},
 		{"one", plan.Rules{Projects: plan.Projects{Allow: []string{"mine"}}}, some, []string{"counting"}, "yours"},
-		{"one, unasked", plan.Rules{Projects: plan.Projects{Allow: []string{"mine"}}}, nil, []string{"\n    mine\n"}, "has no such project"},
-		{"one that is not there", plan.Rules{Projects: plan.Projects{Allow: []string{"nosuch"}}}, some, []string{":\n    nosuch               this cluster has no such project yet; it has mine, yours."}, "counting"},
+		{"one, unasked", plan.Rules{Projects: plan.Projects{Allow: []string{"mine"}}}, nil, []string{"\n    mine\n"}, "has no project"},
+		{"one that is not there", plan.Rules{Projects: plan.Projects{Allow: []string{"nosuch"}}}, some, []string{"The cluster has no project nosuch yet."}, "counting"},
 		{"a native one", plan.Rules{Projects: plan.Projects{AllowAll: true, Native: []string{"mine"}}}, some, []string{"Native programs, which are isolated only by the kernel, are allowed for mine."}, "none yet"},
-		{"nothing", plan.Rules{}, some, []string{"nothing: you have not allowed any projects. Available projects: mine, yours. You can allow projects while the client is running: sheaf client allow NAME"}, "counting"},
-		{"nothing, unasked", plan.Rules{}, nil, []string{"nothing: you have not allowed any projects. You can allow projects"}, "Available projects"},
+		{"nothing", plan.Rules{}, some, []string{"nothing: you have not allowed any projects.", "sheaf client allow NAME", "available   mine, yours"}, "counting"},
+		{"nothing, unasked", plan.Rules{}, nil, []string{"nothing: you have not allowed any projects. To allow one"}, "available"},
 	} {
 		var b bytes.Buffer
 		c.rules.Cores, c.rules.Memory = 1, 1<<30

@@ -140,14 +140,7 @@ func (s *screen) state(st control.Status) {
 		s.last = st.Text
 		return
 	}
-	running := 0
-	for _, t := range st.Tasks {
-		if t.Runs {
-			running++
-		}
-	}
-	line := fmt.Sprintf("%s: %s running, %d held; %d computed, %d delivered. %s",
-		st.Host, terminal.Plural(running, "task"), len(st.Tasks), st.Computed, st.Accepted, st.Text)
+	line := fmt.Sprintf("%s: %s. %s", st.Host, st.ResultsText(), st.Text)
 	lines := terminal.Wrapped(s.app.Rewritten(line), s.width-1)
 	for i, l := range lines {
 		lines[i] = terminal.ClipLine(l, s.width) // a word may be longer than a line

@@ -142,11 +142,11 @@ func sayRules(a *app, r control.Rules) {
 	sayUnmeasurable(a, r)
 }
 
-// sayUnmeasurable prints which conditions this machine cannot measure, and the consequence.
+// sayUnmeasurable prints which conditions this machine cannot detect, and the consequence.
 func sayUnmeasurable(a *app, r control.Rules) {
 	if r.Missing != "" {
-		a.Say("\nNo tasks will run, because a setting depends on something that this machine cannot measure: %s. Change that setting to any, yes or an empty value.", r.Missing)
+		a.Say("\n%s Change that setting to any, yes or an empty value.", r.MissingText())
 	} else if r.Unfelt != "" {
-		a.Say("\nThis machine cannot measure: %s. Presets skip the settings that depend on this, because otherwise no tasks would run.", r.Unfelt)
+		a.Say("\n%s", r.UnfeltText())
 	}
 }

@@ -4,14 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/term"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
-	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 
@@ -98,32 +96,17 @@ func (c *topCommand) watch(a *app, keys <-chan byte) error {
 
 // topLines lays out the view so that it fills a terminal of the given size.
 func topLines(s control.Status, log []control.Line, now time.Time, width, height int) []string {
-	state, verb := "Resting", "pause"
-	switch {
-	case s.Rules.Paused:
-		state, verb = "Paused", "resume"
-	case s.Rules.Finishing:
-		state, verb = "Finishing", "resume"
-	case s.Code == plan.CodeComputing:
-		state = "Computing"
-	case s.Active():
-		state = "Between tasks"
+	verb := "pause"
+	if s.Rules.Paused || s.Rules.Finishing {
+		verb = "resume"
 	}
 	clock := now.Format("15:04:05")
 	name := terminal.ClipLine(s.Host+", account "+s.Account, width-len(clock)-2)
-	lines := []string{name + strings.Repeat(" ", max(1, width-len([]rune(name))-len(clock))) + clock, "", "\x1b[1m" + state + "\x1b[0m"}
+	lines := []string{name + strings.Repeat(" ", max(1, width-len([]rune(name))-len(clock))) + clock, "", "\x1b[1m" + terminal.ClipLine("Sheaf is "+s.Activity(), width) + "\x1b[0m"}
 	lines = append(lines, terminal.Wrapped(s.Text, width)...)
 	lines = append(lines, "")
-	const keys = 2                                               // lines reserved for the list of keys
-	slices.SortStableFunc(s.Tasks, func(a, b control.Task) int { // running tasks first
-		switch {
-		case a.Runs == b.Runs:
-			return 0
-		case a.Runs:
-			return -1
-		}
-		return 1
-	})
+	const keys = 2 // lines reserved for the list of keys
+	s.Tasks = append(s.Running(), s.Waiting()...)
 	names := 28 // width of the name column, which grows for names with a cluster's address
 	for _, t := range s.Tasks {
 		names = max(names, min(len(taskName(t, width))+1, width/2))
@@ -139,7 +122,7 @@ func topLines(s control.Status, log []control.Line, now time.Time, width, height
 	if len(s.Tasks) > 0 {
 		lines = append(lines, "")
 	}
-	lines = append(lines, terminal.ClipLine(fmt.Sprintf("  %s since startup, %d received by the cluster", terminal.Plural(s.Computed, "result"), s.Accepted), width), "")
+	lines = append(lines, terminal.ClipLine("  "+s.ResultsText(), width), "")
 	for _, l := range firstN(log, height) {
 		lines = append(lines, terminal.ClipLine("  "+l.At.Local().Format("15:04:05")+"  "+l.Text, width))
 	}
@@ -153,21 +136,13 @@ func topLines(s control.Status, log []control.Line, now time.Time, width, height
 // taskName returns a task's name, shortened to width. The index is never cut, because it tells tasks apart.
 func taskName(t control.Task, width int) string {
 	number := fmt.Sprintf(" %d", t.Index)
-	return terminal.ClipLine(t.Project+"/"+t.App, width-len(number)) + number
+	return terminal.ClipLine(t.Program(), width-len(number)) + number
 }
 
-// taskProgress describes how far a task has come, or why it is waiting.
+// taskProgress puts a bar before the progress of a running task, if its percentage is known.
 func taskProgress(t control.Task) string {
-	if !t.Runs {
-		return t.Text
+	if percent := t.Percent(); t.Runs && percent > 0 {
+		return fmt.Sprintf("%s %3d %%  %s", terminal.Bar(uint64(percent), 100, 10), percent, t.Progress())
 	}
-	percent, ran := t.Percent(), control.SecondsText(t.Seconds)
-	if percent <= 0 {
-		return "running for " + ran + "; time remaining not known yet"
-	}
-	text := fmt.Sprintf("%s %3d %%  %s", terminal.Bar(uint64(percent), 100, 20), percent, ran)
-	if t.Left != nil {
-		text += ", " + control.SecondsText(*t.Left) + " left"
-	}
-	return text
+	return t.Progress()
 }

@@ -124,9 +124,6 @@ func (c *updateCommand) savePreferences(u *update.Updater) (w update.Wishes, err
 			return w, fmt.Errorf("automatic updates would not work: %w", err)
 		}
 	}
-	if err := os.MkdirAll(c.Data, 0o700); err != nil {
-		return w, err
-	}
 	return w, w.Save(c.Data)
 }
 
@@ -153,7 +150,7 @@ func newTrial(args []string, data string) *update.Trial {
 // awaitUpdate waits until a newer version is ready, and no task would lose much work in a restart. It returns nil if ctx
 // is done first, or if this process cannot be updated. After the client has stopped, the returned function replaces
 // this process with the new version, or restarts the old version if the new version fails its trial.
-func awaitUpdate(ctx context.Context, owner *steer.Client) func(*app) error {
+func awaitUpdate(ctx context.Context, a *app, owner *steer.Client) func() error {
 	if onTrial() {
 		return nil
 	}
@@ -170,12 +167,11 @@ func awaitUpdate(ctx context.Context, owner *steer.Client) func(*app) error {
 	if staged == nil {
 		return nil
 	}
-	standIn := supervise.NewStandIn(ctx, u.Dir)
-	return func(a *app) error {
+	trial, done := supervise.StandIn(a.Context, u.Dir) // before the client releases its directory
+	return func() error {
 		a.Say("Testing version %s.", staged.Version)
-		var text string
-		stopped := standIn.Do(a.Context, func(ctx context.Context) { text, err = staged.Take(ctx) })
-		if stopped {
+		text, err := staged.Take(trial)
+		if done() {
 			return nil
 		}
 		if err != nil {

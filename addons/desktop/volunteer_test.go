@@ -155,7 +155,7 @@ func TestStatusShowsCreditAtPartners(t *testing.T) {
 	var out bytes.Buffer
 	south := control.Partner{Name: "south.test", Title: "South", Totals: &protocol.Totals{Account: protocol.Tally{Credit: 72, Valid: 36}}}
 	sayTotals(&app{Stdout: &out}, control.Status{Clusters: []control.Cluster{{Totals: &protocol.Totals{}}}, Partners: []control.Partner{south}})
-	if got := out.String(); !strings.Contains(got, "0 pending at home") || !strings.Contains(got, "72 confirmed, 0 pending at South (south.test)") {
+	if got := out.String(); !strings.Contains(got, "0 confirmed at home") || !strings.Contains(strings.Join(strings.Fields(got), " "), "South (south.test) reports your account's credit: 72 confirmed") {
 		t.Error(got)
 	}
 }

@@ -1,5 +1,10 @@
-// Package control lets the owner steer a client from other programs on the same machine: JSON over a Unix socket in the
-// data folder, which only the owner and the administrator may open. On Windows, a named pipe takes the socket's place.
+// Package control is the model of a client that its owner sees, and the way to reach it from another process.
+//
+// [Status], [Project] and [Credit] say what a client is doing, and their methods put that into words. The commands, the
+// page, the tray and the notifications only lay those words out. A [Change] says what the owner wants instead.
+//
+// Both travel as JSON over a Unix socket in the data directory, which only the owner and the administrator may open. On
+// Windows, a named pipe takes the socket's place.
 package control
 
 import (
@@ -15,8 +20,6 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/diary"
 	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/internal/remote"
-	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -26,192 +29,6 @@ var (
 	ErrSilent     = errors.New("the client is not responding")
 	ErrForeign    = errors.New("the client belongs to another user") // such as a service's
 )
-
-// Status is what a client does, and why.
-type Status struct {
-	Account      string         `json:"account"`
-	Host         string         `json:"host"`
-	Owner        task.Key       `json:"account_key"`
-	Cluster      task.ClusterID `json:"cluster,omitzero"`  // missing: none has answered yet
-	Members      []string       `json:"members,omitempty"` // URLs of the cluster's coordinators
-	Enrolled     bool           `json:"enrolled"`
-	Code         plan.Code      `json:"reason"`  // why it computes, or why not
-	Text         string         `json:"text"`    // the same as a sentence
-	Busy         bool           `json:"busy"`    // it computes, or did so just now and is between two tasks
-	Notices      bool           `json:"notices"` // it may show some on the desktop
-	Rules        Rules          `json:"rules"`
-	Tasks        []Task         `json:"tasks"`
-	Card         *Card          `json:"gpu,omitempty"`           // missing: none is allowed
-	Computed     uint64         `json:"computed"`                // since it was started: brought a result
-	Failed       uint64         `json:"failed"`                  // brought none
-	Accepted     uint64         `json:"accepted"`                // reports that counted
-	Mistake      string         `json:"mistake,omitempty"`       // in the rules' file: what held before goes on
-	Offline      bool           `json:"offline,omitempty"`       // some cluster is not answering, or the owner's limits forbid asking it
-	CacheFailure string         `json:"cache_failure,omitempty"` // why downloads last avoided the owner's cache
-	Page         string         `json:"page,omitempty"`          // the address of its page
-	Clusters     []Cluster      `json:"clusters"`                // that it computes for; what is above is of the first, or of all together
-
-	Partners []Partner `json:"partners,omitempty"` // of those clusters, whether they are served or not
-
-	Latest *Task `json:"latest_task,omitempty"` // the last task that brought a result since the client started
-
-	RefusedProtections []string `json:"refused_protections,omitempty"` // optional isolation that some task has run without
-}
-
-// Card is what the graphics card does.
-type Card struct {
-	Name     string `json:"name,omitempty"` // missing: none is chosen
-	InUse    bool   `json:"in_use"`
-	Failed   bool   `json:"failed,omitempty"` // there is none to use, or it was dropped
-	Products uint64 `json:"products"`         // since the client was started
-	Text     string `json:"text"`             // what it does and why, in sentences
-}
-
-type Cluster struct {
-	Name    string         `json:"cluster"`           // its address; its projects are named PROJECT@ADDRESS, but those of the first
-	ID      task.ClusterID `json:"id,omitzero"`       // missing: it has not answered yet
-	First   bool           `json:"first,omitempty"`   // the client began with it
-	Weight  int            `json:"weight"`            // of its part of the cores, against the others
-	Members []string       `json:"members,omitempty"` // URLs of its coordinators
-	Site    string         `json:"site,omitempty"`    // the address of its public pages
-	Runs    int            `json:"runs"`              // tasks
-	Seconds float64        `json:"seconds"`           // that processors computed for it in the last seven days
-	Part    int            `json:"percent"`           // of what they computed for all
-	Code    plan.Code      `json:"reason"`            // why it computes for it, or why not
-	Text    string         `json:"text"`              // the same as a sentence
-
-	Profile *protocol.Profile `json:"profile,omitempty"` // what the cluster says about itself, with its latest news item
-
-	Totals *protocol.Totals `json:"totals,omitempty"` // missing before the cluster's first reply, and if it is too old to send them
-
-	Closing  *Closing       `json:"closing,omitempty"`  // set if it has named a successor
-	Referrer remote.Network `json:"referrer,omitempty"` // set if its address came from a list; see remote.Config
-}
-
-// Key returns the name by which a Change refers to the cluster.
-func (k Cluster) Key() string {
-	if k.First {
-		return First
-	}
-	return k.Name
-}
-
-// Rules are what the owner allows.
-type Rules struct {
-	All         bool               `json:"all"` // every project
-	Projects    []string           `json:"projects"`
-	Native      []string           `json:"native,omitempty"`
-	Weights     map[string]int     `json:"weights,omitempty"` // parts of the work, by project; 1 where nothing is said
-	Settings    []settings.Setting `json:"settings"`          // limits and conditions
-	Presets     []Preset           `json:"presets"`
-	Missing     string             `json:"missing,omitempty"` // what these settings depend on and this machine cannot tell: nothing runs
-	Unfelt      string             `json:"unfelt,omitempty"`  // what this machine cannot tell, so that no condition can depend on it
-	Paused      bool               `json:"paused"`
-	PausedUntil *time.Time         `json:"paused_until,omitempty"`
-	Finishing   bool               `json:"finishing"`
-	Partners    bool               `json:"partners"`         // the machine also computes for its clusters' partners
-	Denied      []string           `json:"denied,omitempty"` // projects of partners
-}
-
-type Preset struct {
-	Name  string `json:"name"`
-	About string `json:"about"`
-	Holds bool   `json:"holds"` // the limits are these now
-}
-
-type Task struct {
-	Project  string     `json:"project"`
-	App      string     `json:"app"`
-	Job      task.JobID `json:"job"`
-	Level    uint8      `json:"level"`
-	Index    uint64     `json:"index"`
-	Runs     bool       `json:"runs"`
-	Code     plan.Code  `json:"reason"`
-	Text     string     `json:"text"`
-	Seconds  float64    `json:"seconds,omitempty"` // since it began to run
-	Done     float64    `json:"done,omitempty"`    // how much of its work it says that it has done, up to 1
-	Left     *float64   `json:"left,omitempty"`    // seconds that it must still compute; missing: nobody can say
-	Deadline time.Time  `json:"deadline"`
-	Page     string     `json:"page,omitempty"` // the address of its job on the cluster's site
-
-	Resumable bool `json:"resumable,omitempty"` // it continues from a recent checkpoint after a stop
-	Compiling bool `json:"compiling,omitempty"` // it runs, but its program is still being compiled
-
-	JobName string `json:"job_name,omitempty"`
-	About   string `json:"about,omitempty"` // its project's description
-}
-
-type Project struct {
-	Name    string `json:"name"`
-	About   string `json:"about,omitempty"`
-	Class   string `json:"class,omitempty"` // for whom it counts in its cluster: charter.Class
-	Known   bool   `json:"known"`           // the cluster has it
-	Allowed bool   `json:"allowed"`
-	Native  bool   `json:"native,omitempty"` // its native programs, too
-	Weight  int    `json:"weight,omitempty"` // parts of this machine's work, as its owner said; missing: nothing was said
-	Part    int    `json:"part,omitempty"`   // what that makes while all have work, in percent; missing: the cluster divides it
-	Credit  int64  `json:"credit"`           // that all its volunteers have earned
-	Page    string `json:"page,omitempty"`   // its address on the cluster's site
-
-	Partner bool `json:"partner,omitempty"` // it belongs to a partner
-
-	protocol.ProjectProfile
-
-	Request *NativeRequest `json:"native_request,omitempty"` // missing if the project has no native programs
-}
-
-// Credit is what a machine earned, and what became of its latest results, the newest first.
-type Credit struct {
-	Total   int64       `json:"credit"`            // as the cluster says; one is a million counted instructions
-	Valid   uint64      `json:"valid"`             // results that were right
-	Wrong   uint64      `json:"wrong"`             // that others did not confirm
-	Trouble string      `json:"trouble,omitempty"` // why the cluster does not say
-	Results []Result    `json:"results"`
-	Jobs    []Job       `json:"jobs"` // that they were part of, and earlier ones
-	Days    []DayCredit `json:"days"`
-
-	Pending        int64  `json:"pending_credit"` // claimed for delivered results that are not final yet
-	PendingResults uint64 `json:"pending_results"`
-
-	Clusters []ClusterCredit `json:"clusters,omitempty"` // where there are several: what each says; above are the sums
-}
-
-// ClusterCredit is what a machine earned in one cluster.
-type ClusterCredit struct {
-	Name    string `json:"cluster"`
-	Total   int64  `json:"credit"`
-	Valid   uint64 `json:"valid"`
-	Wrong   uint64 `json:"wrong"`
-	Trouble string `json:"trouble,omitempty"`
-
-	Pending        int64  `json:"pending_credit"`
-	PendingResults uint64 `json:"pending_results"`
-}
-
-type Result struct {
-	Project  string     `json:"project"`
-	App      string     `json:"app"`
-	Job      task.JobID `json:"job"`
-	Level    uint8      `json:"level"`
-	Index    uint64     `json:"index"`
-	Began    time.Time  `json:"began,omitzero"`
-	Ended    time.Time  `json:"ended,omitzero"`
-	Returned time.Time  `json:"returned,omitzero"`
-	State    string     `json:"state"` // begun, none, computed, returned, valid, differs, not_needed, late, refused
-	Text     string     `json:"text"`
-	Credit   int64      `json:"credit,omitempty"`
-}
-
-// When is the latest time that is known of it, but for its return.
-func (r Result) When() time.Time { return cmp.Or(r.Ended, r.Began, r.Returned) }
-
-// Percent is how much of a running task is done, as it says or by its time. 0: nobody can say.
-func (t Task) Percent() int {
-	if t.Done == 0 && t.Left != nil && t.Seconds > 0 {
-		return int(100 * t.Seconds / (t.Seconds + *t.Left))
-	}
-	return int(100 * t.Done)
-}
 
 // Change is what the owner wants to change. What is missing stays as it is.
 type Change struct {
@@ -247,7 +64,8 @@ type Join struct {
 	ID     task.ClusterID `json:"id"`
 	First  bool           `json:"first,omitempty"` // it is the one that the client began with, and left
 	Weight int            `json:"weight"`
-	Allow  []string       `json:"allow"` // its projects; all: every one
+	Allow  []string       `json:"allow"`            // its projects; all: every one
+	Native []string       `json:"native,omitempty"` // projects to allow, including their native programs
 }
 
 // Grants reports that it allows the client something new, other than to go on after a pause.
@@ -318,23 +136,9 @@ func (c *Change) Apply(r plan.Rules, m *plan.Machine) (plan.Rules, error) {
 	if err != nil {
 		return r, err
 	}
-	for _, p := range c.Allow {
-		if err := at(&r, p, allow); err != nil {
-			return r, err
-		}
-	}
-	if err := c.applyNative(&r); err != nil {
+	err = cmp.Or(grant(&r, c.Allow, allow), grant(&r, c.AllowNative, allowNative), withdraw(&r, c.DenyNative, denyNative), withdraw(&r, c.Deny, deny))
+	if err != nil {
 		return r, err
-	}
-	for _, p := range c.Deny {
-		if p == All {
-			r.Projects = plan.Projects{}
-			for i := range r.Clusters {
-				r.Clusters[i].Projects = plan.Projects{}
-			}
-		} else if err := at(&r, p, deny); err != nil {
-			return r, err
-		}
 	}
 	r.DropWeights()
 	for p, w := range c.Weights {
@@ -354,8 +158,33 @@ func (c *Change) Apply(r plan.Rules, m *plan.Machine) (plan.Rules, error) {
 	return r, r.Validate()
 }
 
-// at changes the projects of one's cluster. said is PROJECT, or PROJECT@ADDRESS for all clusters but the first.
-func at(r *plan.Rules, said string, change func(of *plan.Projects, project, said string) error) error {
+// edit changes the permission of one of a cluster's projects. said is the project's name as the owner typed it.
+type edit func(of *plan.Projects, project, said string) error
+
+// grant applies an edit to each project.
+func grant(r *plan.Rules, projects []string, change edit) error {
+	for _, p := range projects {
+		if err := at(r, p, change); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withdraw is like grant, but All means the projects of every cluster.
+func withdraw(r *plan.Rules, projects []string, change edit) error {
+	if !slices.Contains(projects, All) {
+		return grant(r, projects, change)
+	}
+	err := change(&r.Projects, All, All)
+	for i := range r.Clusters {
+		err = cmp.Or(err, change(&r.Clusters[i].Projects, All, All))
+	}
+	return err
+}
+
+// at applies an edit at a project's cluster. said is PROJECT, or PROJECT@ADDRESS for all clusters but the first.
+func at(r *plan.Rules, said string, change edit) error {
 	project, name, further := strings.Cut(Qualify(r, said), "@")
 	i := find(r, name)
 	switch {
@@ -364,7 +193,7 @@ func at(r *plan.Rules, said string, change func(of *plan.Projects, project, said
 	case further:
 		return change(&r.Clusters[i].Projects, project, said)
 	case r.LeftAll():
-		return errors.New("this machine has left every cluster. " + Remedies[CodeLeft])
+		return errors.New("this machine has left every cluster. " + Status{Code: CodeLeft}.Remedy().String())
 	case r.Left:
 		return fmt.Errorf("specify the project's cluster too, as in %s", Full(project, r.Clusters[0].Name()))
 	}
@@ -464,6 +293,11 @@ func (j *Join) apply(r *plan.Rules) error {
 	c := plan.Cluster{ID: j.ID, URL: j.URL, Weight: j.Weight}
 	for _, p := range j.Allow {
 		_ = allow(&c.Projects, p, p) // which refuses nothing
+	}
+	for _, p := range j.Native {
+		if err := allowNative(&c.Projects, p, p); err != nil {
+			return err
+		}
 	}
 	for _, joined := range r.Clusters {
 		if joined.ID == j.ID {

@@ -99,7 +99,7 @@ func (m *machine) Change(_ context.Context, c Change) (err error) {
 func (*machine) Projects(context.Context) ([]Project, error) {
 	return nil, errors.New("the cluster does not answer")
 }
-func (*machine) Credit(context.Context) Credit { return Credit{Total: 7} }
+func (*machine) Credit(context.Context) Credit { return Credit{Earnings: Earnings{Wrong: 7}} }
 func (*machine) Energy() []diary.Day           { return []diary.Day{{Day: "2026-12-20", Results: 3}} }
 func (*machine) Log() []Line                   { return nil }
 func (*machine) Login(int) string              { return "" }
@@ -133,14 +133,17 @@ func TestSocket(t *testing.T) {
 			if err != nil || !status.Rules.Paused {
 				t.Errorf("paused: %+v, %v", status.Rules, err)
 			}
-			_, err = post[Status](ctx, dir, "/rules", map[string]bool{"from_a_later_version": true})
-			if err == nil || !strings.Contains(err.Error(), "restart it") {
-				t.Errorf("a change that the client does not know: %v", err)
+			later := map[string]bool{"from_a_later_version": true}
+			for _, change := range []any{later, map[string]any{"join": later}} {
+				_, err = post[Status](ctx, dir, "/rules", change)
+				if err == nil || !strings.Contains(err.Error(), "restart it") {
+					t.Errorf("%v, which the client does not know: %v", change, err)
+				}
 			}
 			if _, err := Ask(ctx, dir, &Change{Set: wrong}); err == nil || !strings.Contains(err.Error(), "core") {
 				t.Errorf("fewer than no cores: %v", err)
 			}
-			if c, err := AskCredit(ctx, dir); err != nil || c.Total != 7 {
+			if c, err := AskCredit(ctx, dir); err != nil || c.Wrong != 7 {
 				t.Errorf("credit: %+v, %v", c, err)
 			}
 			if d, err := AskEnergy(ctx, dir); err != nil || len(d) != 1 || d[0].Results != 3 {

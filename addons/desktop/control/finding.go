@@ -138,3 +138,13 @@ func (dir FinderAt) Follow(ctx context.Context, q Follow) (*Succession, error) {
 func (dir FinderAt) Move(ctx context.Context, to Join) (Status, error) {
 	return post[Status](ctx, string(dir), "/move", to)
 }
+
+// Closings returns the notices that the owner has not answered.
+func (s Status) Closings() (open []*Closing) {
+	for _, k := range s.Clusters {
+		if k.Closing != nil && !k.Closing.Declined {
+			open = append(open, k.Closing)
+		}
+	}
+	return open
+}

@@ -28,26 +28,6 @@ func (p Project) Obstacle() string {
 	return p.Request.Obstacle
 }
 
-// applyNative grants and withdraws consent to native programs.
-func (c *Change) applyNative(r *plan.Rules) error {
-	for _, p := range c.AllowNative {
-		if err := at(r, p, allowNative); err != nil {
-			return err
-		}
-	}
-	for _, p := range c.DenyNative {
-		if p == All {
-			r.Native = nil
-			for i := range r.Clusters {
-				r.Clusters[i].Native = nil
-			}
-		} else if err := at(r, p, denyNative); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func allowNative(of *plan.Projects, project, said string) error {
 	if project == All {
 		return errors.New("native programs must be allowed per project; list the projects that you trust")
@@ -65,23 +45,4 @@ func denyNative(of *plan.Projects, project, said string) error {
 	}
 	of.Native = slices.DeleteFunc(slices.Clone(of.Native), func(other string) bool { return project == All || other == project })
 	return nil
-}
-
-// Enlist returns the change that joins a cluster and allows native programs from some of its projects. If the cluster is
-// among those already joined, the change only adds the permissions. Clusters are matched by ID, so consent never goes to
-// another cluster's project of the same name.
-func (j Join) Enlist(native []string, joined []Cluster) Change {
-	change, name := Change{Join: &j}, plan.AddressOf(j.URL)
-	i := slices.IndexFunc(joined, func(k Cluster) bool { return k.ID == j.ID })
-	if j.First {
-		name = ""
-	} else if i >= 0 {
-		name = joined[i].Name
-	}
-	change.AllowNative = AppendFull(nil, name, native...)
-	if i >= 0 {
-		change.Join = nil
-		change.Allow = AppendFull(nil, name, j.Allow...)
-	}
-	return change
 }

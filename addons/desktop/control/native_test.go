@@ -13,9 +13,8 @@ func TestNativeConsent(t *testing.T) {
 	projects := plan.Projects{Allow: []string{"old"}, Native: []string{"old"}}
 	second := plan.Cluster{ID: task.ClusterID{2}, URL: "https://two.example", Weight: 1, Projects: projects}
 	rules := plan.Rules{Projects: projects, Clusters: []plan.Cluster{second}, Cores: 1, Memory: 1 << 30}
-	joined := []Cluster{{ID: task.ClusterID{1}, Name: "one.example", First: true}, {ID: second.ID, Name: second.Name()}}
-	enlist := func(id byte) Change {
-		return Join{URL: "https://alias.example", ID: task.ClusterID{id}, First: id == 1, Weight: 1}.Enlist([]string{"lab"}, joined)
+	join := func(native string) Change {
+		return Change{Join: &Join{URL: "https://three.example", ID: task.ClusterID{3}, Weight: 1, Native: []string{native}}}
 	}
 	for name, c := range map[string]struct {
 		change Change
@@ -27,9 +26,9 @@ func TestNativeConsent(t *testing.T) {
 		"withdraw":         {Change{DenyNative: []string{"old@two.example"}}, "[[old] []]"},
 		"withdraw all":     {Change{DenyNative: []string{All}}, "[[] []]"},
 		"withdraw a typo":  {Change{DenyNative: []string{"odl"}}, "you have not allowed native programs from odl"},
-		"first cluster":    {enlist(1), "[[old lab] [old]]"},
-		"second cluster":   {enlist(2), "[[old] [old lab]]"},
-		"unjoined cluster": {enlist(3), "[[old] [old] [lab]]"},
+		"second cluster":   {Change{AllowNative: []string{"lab@two.example"}}, "[[old] [old lab]]"},
+		"new cluster":      {join("lab"), "[[old] [old] [lab]]"},
+		"all of a new one": {join(All), "native programs must be allowed per project"},
 	} {
 		r, err := c.change.Apply(rules, &plan.Machine{})
 		consents := [][]string{r.Native}

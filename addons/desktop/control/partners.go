@@ -197,3 +197,8 @@ func move(project string, from, to *[]string) {
 	replaced := func(other string) bool { return other == project || project == All }
 	*from, *to = slices.DeleteFunc(*from, replaced), append(slices.DeleteFunc(*to, replaced), project)
 }
+
+// Projects returns those of the projects that belong to the partner.
+func (p Partner) Projects(all []Project) []Project {
+	return slices.DeleteFunc(slices.Clone(all), func(v Project) bool { return !v.Partner || !strings.HasSuffix(v.Name, "@"+p.Name) })
+}

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -38,7 +39,7 @@ type Result struct {
 	Project  string         `json:"project"`
 	App      string         `json:"app"`
 	Job      task.JobID     `json:"job"`
-	Level    uint8          `json:"level,omitempty"`
+	Level    uint8          `json:"level"`
 	Index    uint64         `json:"index"`
 	Began    time.Time      `json:"began,omitzero"`
 	Ended    time.Time      `json:"ended,omitzero"`    // it was computed, or failed
@@ -83,12 +84,21 @@ func (d Day) Carbon() string {
 	return fmt.Sprintf("%.2f kg", d.CO2e/1000)
 }
 
-// Unpriced says for how much of the electricity nobody knows what it cost; nothing: for none.
-func (d Day) Unpriced() string {
+// Sources says where the figures behind Carbon come from, and how much of the energy they do not cover.
+func (d Day) Sources() string {
+	text := "Carbon intensity: " + strings.Join(d.Said, "; ") + "."
 	if part := int(100 * (1 - d.Priced/max(d.Joules, 1e-9))); part > 0 {
-		return fmt.Sprintf("; carbon intensity is unknown for %d %% of the energy", part)
+		text += fmt.Sprintf(" It is unknown for %d %% of the energy.", part)
 	}
-	return ""
+	return text
+}
+
+// Sum adds up days.
+func Sum(days []Day) (total Day) {
+	for _, d := range days {
+		total.Add(d)
+	}
+	return total
 }
 
 // Add adds what was done at another time.

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -47,8 +48,8 @@ func TestDiary(t *testing.T) {
 	if len(days) != maxDays || !reflect.DeepEqual(days[0], want) || days[0].Energy() != "2.0 Wh" || days[0].How() != "50 % of it measured, the rest estimated" {
 		t.Errorf("%d days, the first %+v", len(days), days[0])
 	}
-	if days[0].Carbon() != "0.5 g" || days[0].Unpriced() != "; carbon intensity is unknown for 50 % of the energy" || (Day{Joules: 1}).Carbon() != "" {
-		t.Errorf("it cost %s%s", days[0].Carbon(), days[0].Unpriced())
+	if days[0].Carbon() != "0.5 g" || !strings.HasSuffix(days[0].Sources(), " It is unknown for 50 % of the energy.") || (Day{Joules: 1}).Carbon() != "" {
+		t.Errorf("it cost %s%s", days[0].Carbon(), days[0].Sources())
 	}
 	before, _ := os.Stat(path)
 	if err := again.Save(); err != nil {

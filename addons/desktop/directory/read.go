@@ -88,13 +88,13 @@ func fetchAt(ctx context.Context, cfg remote.Config, address string) (*List, err
 		}
 		return list, nil
 	}
-	older := Entry{URLs: []string{at.String()}} // a cluster that predates partner lists
-	conn, err := older.Connect(ctx, cfg)
+	alone := Entry{URLs: []string{at.String()}} // a cluster without the add-on for partners
+	conn, err := alone.Connect(ctx, cfg)
 	if err != nil {
 		return nil, failure
 	}
 	conn.Close()
-	return &List{Entries: []Entry{older}}, nil
+	return &List{Entries: []Entry{alone}}, nil
 }
 
 func fetchFile(ctx context.Context, at protocol.Address, path string) (*List, error) {

@@ -138,7 +138,7 @@ func (c *Cluster) ask(ctx context.Context, cfg remote.Config) error {
 		}
 	}
 
-	// The rest is optional, and older clusters lack some of it.
+	// The rest is optional.
 	var overview struct {
 		Fleet protocol.FleetView
 		Tasks protocol.TaskCounts

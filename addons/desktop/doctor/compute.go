@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/containers"
 	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/rules"
 	"github.com/sheafgrid/sheaf/addons/desktop/service"
+	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -82,9 +82,13 @@ func checkNativeAsOwner(ctx context.Context, dir string) (f Finding) {
 func CheckNative(ctx context.Context, dir string) Finding {
 	r, err := rules.Load(manage.RulesFile(dir), &plan.Machine{})
 	allowed := err == nil && len(r.Native) > 0
+	if !fsutil.IsDir(dir) {
+		dir = os.TempDir()
+	}
 	command, err := sandbox.ChildCommand()
+	probes := steer.NewProbes(ctx, sandbox.Runner{Command: command, Eager: true, Native: container.Runtime{}}, dir)
 	if err == nil {
-		err = containers.TryNative(ctx, sandbox.Runner{Command: command, Native: container.Runtime{}})
+		err = probes.Native()
 	}
 	switch {
 	case err != nil && allowed:
@@ -92,13 +96,11 @@ func CheckNative(ctx context.Context, dir string) Finding {
 	case err != nil:
 		return passed("native", "native programs cannot run here, but you have not allowed them anyway (%v)", err)
 	}
-	if !fsutil.IsDir(dir) {
-		dir = os.TempDir()
-	}
-	runner, images := sandbox.Runner{Command: command, Eager: true, Native: container.Runtime{}}, "images"
-	err = containers.TryImage(ctx, runner, dir, 1)
+	images := "images"
+	err = probes.Image()
 	if err == nil {
-		images, err = "images of version 2", containers.TryImage(ctx, runner, dir, 2)
+		images = "images of version 2"
+		err = probes.Image2()
 	}
 	switch {
 	case err != nil && allowed:

@@ -88,7 +88,7 @@ func (d Doctor) checkClient(ctx context.Context) error {
 	case err != nil:
 		status = manage.Saved(d.Dir, r)
 	case status.Code == plan.CodeUnknown, status.Code == plan.CodeTrouble, status.Code == plan.CodeNoContact:
-		d.Report(failed("now", errors.New(status.Text), control.Remedies[status.Code]))
+		d.Report(failed("now", errors.New(status.Text), status.Remedy().String()))
 	default: // waiting because of the owner's rules is not a problem
 		d.Report(passed("now", "%s", status.Text))
 	}

@@ -53,7 +53,8 @@ func (d Doctor) checkRules() Finding {
 	case unmeasurable&plan.SenseClock != 0:
 		return failed("rules", errors.New("hours is set, but TZ is not a valid time zone"), "Set TZ in the client's environment, for example TZ=Europe/Berlin, or unset it.")
 	case unmeasurable != 0:
-		return failed("rules", fmt.Errorf("a setting depends on something that this machine cannot detect: %s", unmeasurable), "Remove that setting: sheaf client set lists the settings, and sheaf client preset standard resets them.")
+		view.Missing = unmeasurable.String()
+		return failed("rules", errors.New(view.MissingText()), "Remove that setting: sheaf client set lists the settings, and sheaf client preset standard resets them.")
 	}
 	f := passed("rules", "%s at once; projects: %s", terminal.Plural(r.Cores, "task"), view.ProjectsText())
 	f.Remedy = strings.Join(d.Warnings(r, here), " ")

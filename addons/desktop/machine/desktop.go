@@ -53,27 +53,34 @@ var watching = []question{
 	{"org.freedesktop.PowerManagement", "/org/freedesktop/PowerManagement/Inhibit", "org.freedesktop.PowerManagement.Inhibit.HasInhibit", nil},
 }
 
-func (d *desktop) usedAt(now time.Time) (at time.Time, known bool) {
+// consult calls ask, unless the desktop has recently failed to answer. It reports whether ask ran and finished in time.
+func (d *desktop) consult(now time.Time, ask func(context.Context)) bool {
 	if d == nil || now.Before(d.resting) {
-		return at, false
+		return false
 	}
 	d.connect(now)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	if at, known = d.monitored(ctx, now); !known {
-		at, known = d.screen.usedAt(now)
-	}
-	if known && d.watched(ctx, now) {
-		at = now
-	}
-	if !known {
-		at, known = d.loggedIn(ctx, now)
-	}
+	ask(ctx)
 	if ctx.Err() != nil {
 		d.resting = now.Add(rest)
-		return at, false
 	}
-	return at, known
+	return ctx.Err() == nil
+}
+
+func (d *desktop) usedAt(now time.Time) (at time.Time, known bool) {
+	answered := d.consult(now, func(ctx context.Context) {
+		at, known = d.monitored(ctx, now)
+		if !known {
+			at, known = d.screen.usedAt(now)
+		}
+		if !known {
+			at, known = d.loggedIn(ctx, now)
+		} else if d.watched(ctx, now) {
+			at = now
+		}
+	})
+	return at, known && answered
 }
 
 func (d *desktop) monitored(ctx context.Context, now time.Time) (at time.Time, known bool) {
@@ -107,17 +114,11 @@ func (d *desktop) watched(ctx context.Context, now time.Time) bool {
 
 // metered asks NetworkManager whether the connection in use charges by volume. A guess of it counts.
 func (d *desktop) metered(now time.Time) (costs, known bool) {
-	if d == nil || now.Before(d.resting) {
-		return false, false
-	}
-	d.connect(now)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	q := question{networks, "/org/freedesktop/NetworkManager", "org.freedesktop.DBus.Properties.Get", []any{networks, "Metered"}}
-	v, _ := q.ask(ctx, d.system).(dbus.Variant)
-	if ctx.Err() != nil {
-		d.resting = now.Add(rest)
-	}
+	var v dbus.Variant
+	d.consult(now, func(ctx context.Context) {
+		q := question{networks, "/org/freedesktop/NetworkManager", "org.freedesktop.DBus.Properties.Get", []any{networks, "Metered"}}
+		v, _ = q.ask(ctx, d.system).(dbus.Variant)
+	})
 	switch n, _ := v.Value().(uint32); n {
 	case 1, 3: // yes, and yes by what it guesses
 		return true, true

@@ -208,9 +208,6 @@ type Limits struct {
 	Memory uint64 // bytes; 0: not known
 }
 
-// OwnLimits returns the machine's CPUs and memory, or on Linux the limits of this process's cgroups if they are lower.
-func OwnLimits() Limits { return ownLimits() }
-
 func limits(sys fs.FS, processors int) Limits {
 	l := Limits{Cores: processors}
 	memory := uint64(math.MaxUint64)
@@ -322,12 +319,6 @@ func (e *Energy) Of(cpu time.Duration) (joules float64, measured bool) {
 	return drawn * min(1, cpu.Seconds()/busy.Seconds()), true
 }
 
-// Processors returns counters that show how much CPU time other programs leave for tasks.
-func Processors() (usage.Machine, error) { return processorTimes() }
-
-// Busiest returns the names of up to three programs that use the most CPU time. It measures for up to a second.
-func Busiest() []string { return busiestHere() }
-
 func busiest(sys fs.FS, wait func()) []string {
 	before, took := spenders(sys), map[string]int{}
 	wait()
@@ -356,8 +347,8 @@ type spentBy struct {
 // spenders are all processes but those at a low priority, as tasks are, which make way themselves.
 func spenders(sys fs.FS) map[birth]spentBy {
 	all := map[birth]spentBy{}
-	for _, file := range glob(sys, "proc/[0-9]*/stat") {
-		pid, rest, _ := strings.Cut(text(sys, file), " (")
+	for _, dir := range glob(sys, processDirs) {
+		pid, rest, _ := strings.Cut(text(sys, dir+"/stat"), " (")
 		name := rest[:max(strings.LastIndex(rest, ") "), 0)] // it may hold anything
 		fields := strings.Fields(rest[len(name):])           // the first one is number 2
 		if len(fields) < 40 {

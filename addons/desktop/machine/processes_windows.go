@@ -18,9 +18,11 @@ var thisCensus = sync.OnceValue(func() *census {
 	return &census{list: new(processTable).list, every: time.Second, self: os.Getpid(), cpus: max(int(cpus), 1)}
 })
 
-func processorTimes() (usage.Machine, error) { return thisCensus().times(time.Now()) }
+// Processors returns counters that show how much CPU time other programs leave for tasks.
+func Processors() (usage.Machine, error) { return thisCensus().times(time.Now()) }
 
-func busiestHere() []string {
+// Busiest returns the names of up to three programs that use the most CPU time. It measures for a second.
+func Busiest() []string {
 	c := thisCensus()
 	c.processes(time.Now()) // CPU use is the difference between two lists
 	time.Sleep(c.every)

@@ -16,10 +16,6 @@ type Sleeper interface {
 	Wake()
 }
 
-// FollowSleep tells s when the machine is about to sleep and when it has woken, until ctx ends. On macOS it returns at
-// once, because only IOKit announces sleep; Slept reveals it afterwards.
-func FollowSleep(ctx context.Context, s Sleeper) { followSleep(ctx, s) }
-
 const (
 	awakeReason = "Sheaf is computing, and keep_awake is on." // systems show it in their list of what prevents sleep
 	awakeRetry  = time.Minute

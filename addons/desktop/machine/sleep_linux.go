@@ -14,7 +14,8 @@ import (
 
 const beforeSleep = 4 * time.Second // how long the machine waits for tasks to pause; logind waits for 5 s
 
-func followSleep(ctx context.Context, s Sleeper) {
+// FollowSleep tells s when the machine is about to sleep and when it has woken, until ctx ends.
+func FollowSleep(ctx context.Context, s Sleeper) {
 	for {
 		followLogind(ctx, s)
 		if !pace.Sleep(ctx, reconnectEvery) {

@@ -27,7 +27,8 @@ const (
 	beforeSleep = 1500 * time.Millisecond // Windows waits for about two seconds
 )
 
-func followSleep(ctx context.Context, s Sleeper) {
+// FollowSleep tells s when the machine is about to sleep and when it has woken, until ctx ends.
+func FollowSleep(ctx context.Context, s Sleeper) {
 	const byCallback = 2 // DEVICE_NOTIFY_CALLBACK
 	subscriber := &struct{ callback, context uintptr }{callback: powerCallback(ctx, s)}
 	var registration uintptr

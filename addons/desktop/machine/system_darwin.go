@@ -31,16 +31,20 @@ func runTool(program string, args ...string) (text string, err error) {
 	return string(out), err
 }
 
-func ownLimits() Limits {
+// OwnLimits returns the machine's CPUs and memory.
+func OwnLimits() Limits {
 	memory, _ := unix.SysctlUint64("hw.memsize") // 0 means unknown
 	return Limits{Cores: runtime.NumCPU(), Memory: memory}
 }
 
-func processorTimes() (usage.Machine, error) { return thisCensus().times(time.Now()) }
+// Processors returns counters that show how much CPU time other programs leave for tasks.
+func Processors() (usage.Machine, error) { return thisCensus().times(time.Now()) }
 
-func busiestHere() []string { return thisCensus().busiest(time.Now()) }
+// Busiest returns the names of up to three programs that use the most CPU time.
+func Busiest() []string { return thisCensus().busiest(time.Now()) }
 
-func followSleep(context.Context, Sleeper) {}
+// FollowSleep returns at once, because only IOKit announces sleep. Slept reveals it afterwards.
+func FollowSleep(context.Context, Sleeper) {}
 
 // preventSleep runs caffeinate, which exits by itself if this process dies.
 func preventSleep() (release func(), err error) {

@@ -18,11 +18,14 @@ func thisSystem() system {
 	return &linux{sys: os.DirFS("/"), desktop: &desktop{}, nvidia: nvidia{ask: askNvidia}}
 }
 
-func ownLimits() Limits { return limits(os.DirFS("/"), runtime.NumCPU()) }
+// OwnLimits returns the machine's CPUs and memory, or the limits of this process's cgroups if they are lower.
+func OwnLimits() Limits { return limits(os.DirFS("/"), runtime.NumCPU()) }
 
-func processorTimes() (usage.Machine, error) { return usage.Now() }
+// Processors returns counters that show how much CPU time other programs leave for tasks.
+func Processors() (usage.Machine, error) { return usage.Now() }
 
-func busiestHere() []string { return busiest(os.DirFS("/"), func() { time.Sleep(time.Second / 2) }) }
+// Busiest returns the names of up to three programs that use the most CPU time. It measures for half a second.
+func Busiest() []string { return busiest(os.DirFS("/"), func() { time.Sleep(time.Second / 2) }) }
 
 func askNvidia() string {
 	ctx, cancel := context.WithTimeout(context.Background(), lookEvery)

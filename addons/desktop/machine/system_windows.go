@@ -31,7 +31,8 @@ var (
 
 func thisSystem() system { return &pc{} }
 
-func ownLimits() Limits {
+// OwnLimits returns the machine's CPUs and memory.
+func OwnLimits() Limits {
 	var status struct { // MEMORYSTATUSEX
 		size, _  uint32
 		physical uint64

@@ -35,12 +35,15 @@ func (l *linux) heat() (degrees int, known bool)                        { return
 func (l *linux) metered(now time.Time) (costs, known bool)              { return l.desktop.metered(now) }
 func (l *linux) close()                                                 { l.desktop.close() }
 
+// processDirs matches every process. With a file name at its end, fs.Glob would list each of these directories.
+const processDirs = "proc/[0-9]*"
+
 const shownName = 15 // how much of a program's name the kernel shows, in bytes
 
 func (l *linux) running(_ time.Time, names []string) (found []string, known bool) {
 	shown := map[string]bool{}
-	for _, p := range glob(l.sys, "proc/[0-9]*/comm") {
-		shown[text(l.sys, p)] = true
+	for _, dir := range glob(l.sys, processDirs) {
+		shown[text(l.sys, dir+"/comm")] = true
 	}
 	return among(names, func(name string) bool { return shown[name[:min(len(name), shownName)]] }), true
 }

@@ -1,10 +1,9 @@
 package manage
 
 import (
-	"encoding/json"
 	"path/filepath"
 
-	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/addons/desktop/jsonfile"
 )
 
 const (
@@ -26,8 +25,8 @@ type Flags struct {
 
 // LastFlags returns the flags that were saved in a data directory, or none if they cannot be read.
 func LastFlags(dir string) (f Flags) {
-	text, _ := readLine(dir, flagsFile) // missing at the first start
-	if json.Unmarshal([]byte(text), &f) != nil || f.Format != flagsFormat {
+	_, err := jsonfile.Read(filepath.Join(dir, flagsFile), &f, "every flag counts as new")
+	if err != nil || f.Format != flagsFormat {
 		return Flags{}
 	}
 	return f
@@ -36,9 +35,5 @@ func LastFlags(dir string) (f Flags) {
 // Save records the flags. Call it only after saving the rules that they changed.
 func (f Flags) Save(dir string) error {
 	f.Format = flagsFormat
-	b, err := json.Marshal(f)
-	if err != nil {
-		return err
-	}
-	return fsutil.WriteFileAtomic(filepath.Join(dir, flagsFile), b, 0o600)
+	return jsonfile.Write(filepath.Join(dir, flagsFile), f)
 }

@@ -16,9 +16,7 @@ import (
 
 // addPartners adds a stopped client's partners and their tasks to its status.
 func addPartners(s *control.Status, dir string, r *plan.Rules) {
-	var first control.Cluster
-	ReadJournal(dir, &first)
-	homes, _ := steer.LoadHomes(dir, first.ID) // the client replaces damaged lists at its next start
+	homes, _ := steer.LoadHomes(dir, s.Cluster) // the client replaces damaged lists at its next start
 	for _, a := range homes.Agreements(r) {
 		if a.Wanted() {
 			a.Text = "It will be checked and served when the client starts."

@@ -12,9 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/addons/desktop/steer"
 	"github.com/sheafgrid/sheaf/client"
-	"github.com/sheafgrid/sheaf/client/journal"
 	"github.com/sheafgrid/sheaf/client/plan"
-	"github.com/sheafgrid/sheaf/internal/fsutil"
 )
 
 // NoClient returns the error for a directory in which no client has been set up. It wraps control.ErrNotRunning.
@@ -47,7 +45,9 @@ func AskStopped(dir string, change *control.Change, checkNew func(dir string) er
 
 // Saved returns a status with only the clusters and the tasks that a stopped client has in its rules and journals.
 func Saved(dir string, r plan.Rules) control.Status {
-	s := control.Status{Clusters: []control.Cluster{}, Tasks: []control.Task{}}
+	var first control.Cluster
+	ReadJournal(dir, &first)
+	s := control.Status{Cluster: first.ID, Clusters: []control.Cluster{}, Tasks: []control.Task{}}
 	add := func(clusterDir string, k control.Cluster) {
 		s.Tasks = append(s.Tasks, ReadJournal(clusterDir, &k)...)
 		addMembership(&k, dir, clusterDir)
@@ -72,16 +72,7 @@ func Saved(dir string, r plan.Rules) control.Status {
 // ReadJournal fills in a cluster's ID and coordinators from a stopped client's journal, and returns the tasks that the
 // client holds. Their projects are qualified with k.Name, which must be empty for the first cluster.
 func ReadJournal(dir string, k *control.Cluster) (tasks []control.Task) {
-	path := filepath.Join(dir, journalFile)
-	if !fsutil.Exists(path) {
-		return nil // the client has never reached a cluster
-	}
-	j, err := journal.Open(path)
-	if err != nil {
-		return nil // the client reports the error at its next start
-	}
-	defer j.Close() // nothing was written
-	state, err := j.State()
+	state, err := steer.StoredState(dir) // the client reports any error at its next start
 	if err != nil || state.Owner == nil {
 		return nil
 	}

@@ -121,17 +121,9 @@ type limitData struct {
 	Groups []group
 }
 
-func valuesOf(settings []settings.Setting) map[string]string {
-	values := map[string]string{}
-	for _, s := range settings {
-		values[s.Name] = s.Value
-	}
-	return values
-}
-
 // settings shows the form, with what was typed into it in place of what holds.
 func (s *Page) settings(w http.ResponseWriter, wrong string, typed []control.Setting, saved bool) {
-	values := valuesOf(s.Machine.Status().Rules.Settings)
+	values := settings.Values(s.Machine.Status().Rules.Settings)
 	before := maps.Clone(values)
 	for _, one := range typed {
 		values[one.Name] = one.Value
@@ -164,7 +156,7 @@ func (s *Page) limits(w http.ResponseWriter, r *http.Request) {
 		return value, !slices.Contains(r.PostForm["was_"+name], value)
 	}
 	var c control.Change
-	now := valuesOf(s.Machine.Status().Rules.Settings)
+	now := settings.Values(s.Machine.Status().Rules.Settings)
 	for _, name := range settings.Names() {
 		if value, ok := edited(name); ok && value != now[name] {
 			c.Set = append(c.Set, control.Setting{Name: name, Value: value})

@@ -10,20 +10,17 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/site/picture"
-	"github.com/sheafgrid/sheaf/client/plan"
 )
 
 // nowData is what the first page shows.
 type nowData struct {
-	Change  advice   // what would make an idle client compute
-	Asking  []string // allowed projects that are waiting for consent to their native programs
-	Guests  []string // partners' projects that the owner has neither allowed nor denied
-	Score   *score
-	Cards   []card
-	Waiting []control.Task
-	Listed  string // the owner's public name
-	Form    profileForm
-	Chart   *dayChart
+	Asking []string // allowed projects that are waiting for consent to their native programs
+	Guests []string // partners' projects that the owner has neither allowed nor denied
+	Score  *score
+	Cards  []card
+
+	Form  profileForm
+	Chart *dayChart
 }
 
 // card presents a job with its project, or only a project if the client has not had a task yet.
@@ -35,25 +32,6 @@ type card struct {
 }
 
 const shownProjects = 3 // before the first task
-
-type advice struct{ Text, Page string }
-
-var wouldChange = map[plan.Code]advice{
-	plan.CodeNoProject: {"Choose projects", "/projects"},
-	plan.CodeNoCores:   {"Offer cores", "/limits"},
-	plan.CodeNoMemory:  {"Offer memory", "/limits"},
-	plan.CodeInUse:     {"Compute while the machine is in use", "/limits#cores_in_use"},
-	plan.CodeBattery:   {"Compute on battery, too", "/limits#on_battery"},
-	plan.CodeLoad:      {"Compute alongside other programs", "/limits#others_percent"},
-	plan.CodeHeat:      {"Allow a higher temperature", "/limits#celsius"},
-	plan.CodePrograms:  {"Compute while that program runs", "/limits#unless_running"},
-	plan.CodeHours:     {"Change the hours", "/limits#hours"},
-	plan.CodeVolume:    {"Raise the daily limit", "/limits#network_mib_per_day"},
-	plan.CodeMetered:   {"Allow metered networks", "/limits#metered"},
-	plan.CodePower:     {"Ignore carbon intensity", "/limits#power_below"},
-	plan.CodeSun:       {"Compute without a solar surplus", "/limits#solar_watts"},
-	plan.CodeUnknown:   {"Remove that limit", "/limits"},
-}
 
 func (s *Page) now(w http.ResponseWriter, r *http.Request, wrong string) {
 	st := s.Machine.Status()
@@ -67,10 +45,9 @@ func (s *Page) now(w http.ResponseWriter, r *http.Request, wrong string) {
 }
 
 func (s *Page) nowOf(ctx context.Context, st control.Status) nowData {
-	d := nowData{Change: wouldChange[st.Code], Score: s.scoreOf(ctx, st), Chart: chartDays(s.Machine.Energy(), time.Now(), latelyDays)}
-	d.Listed, d.Form.Team = st.Listing()
-	d.Form.Name = d.Listed
-	d.Waiting = slices.DeleteFunc(slices.Clone(st.Tasks), func(t control.Task) bool { return t.Runs })
+	d := nowData{Score: scoreOf(st), Chart: chartDays(s.Machine.Energy(), time.Now(), latelyDays)}
+	d.Form.Listing = st.Listing()
+
 	var projects []control.Project
 	if len(st.Tasks) > 0 || !st.Offline {
 		projects, _ = s.Machine.Projects(ctx) // without the cluster, their names must do
@@ -79,7 +56,7 @@ func (s *Page) nowOf(ctx context.Context, st control.Status) nowData {
 		if p.Allowed && p.AwaitsConsent() && p.Obstacle() == "" { // other projects may ask only on the Projects page
 			d.Asking = append(d.Asking, p.Name)
 		}
-		if undecided(p, st.Rules) {
+		if st.Rules.Undecided(p) {
 			d.Guests = append(d.Guests, p.Name)
 		}
 	}

@@ -84,7 +84,7 @@ func (s *Page) Serve(ctx context.Context, listener net.Listener) error {
 
 func New(c Config) (*Page, error) {
 	pages, err := web.Parse(templates, template.FuncMap{
-		"clock": clock, "day": day, "span": control.SecondsText, "label": label, "unpinned": steer.Unpinned, "teamPage": teamPage,
+		"clock": clock, "day": day, "span": control.SecondsText, "label": label, "unpinned": control.Unpinned, "teamPage": teamPage,
 		"command": func(here string) string { return commands[here] }, "clusterKey": control.Cluster.Key, "chooseFrom": chooseFrom,
 	})
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/addons/desktop/tray"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/protocol"
 )
 
 var here = plan.Machine{Cores: 8, Senses: plan.Senses{Known: plan.AllSenses}}
@@ -49,7 +50,7 @@ func (m *machine) Projects(context.Context) ([]control.Project, error) {
 }
 
 func (*machine) Credit(context.Context) control.Credit {
-	return control.Credit{Total: 12345, Valid: 3, Jobs: []control.Job{{Job: diary.Job{Project: "primes", Name: "<b>fox"}, Text: "Your task.", Page: "javascript:alert(1)"}}, Results: []control.Result{{Project: "primes", App: "count", Ended: time.Now(), State: "valid", Text: "It counts.", Credit: 7}}}
+	return control.Credit{Earnings: control.Earnings{Tally: protocol.Tally{Credit: 12345, Valid: 3}}, Jobs: []control.Job{{Job: diary.Job{Project: "primes", Name: "<b>fox"}, Text: "Your task.", Page: "javascript:alert(1)"}}, Results: []control.Result{{Project: "primes", App: "count", Ended: time.Now(), State: "valid", Text: "It counts.", Credit: 7}}}
 }
 
 func (*machine) Energy() []diary.Day {

@@ -1,7 +1,6 @@
 package page
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -15,27 +14,20 @@ import (
 type score struct {
 	protocol.Tally                 // of this machine
 	Account        *protocol.Tally // nil unless the owner's other machines add to it
-	Partial        bool            // some cluster does not report pending credit
 	Lent           bool            // the machine has also computed for partners
 }
 
 // scoreOf returns nil if the figures are not known at the moment.
-func (s *Page) scoreOf(ctx context.Context, st control.Status) *score {
+func scoreOf(st control.Status) *score {
 	machine, account, complete := st.Tallies()
+	if !complete {
+		return nil
+	}
 	lent := slices.ContainsFunc(st.Partners, func(p control.Partner) bool { return p.Seconds > 0 })
-	switch {
-	case complete && account == machine:
+	if account == machine {
 		return &score{Tally: machine, Lent: lent}
-	case complete:
-		return &score{Tally: machine, Account: &account, Lent: lent}
-	case st.Offline:
-		return nil
 	}
-	c := s.Machine.Credit(ctx) // older coordinators have to be asked
-	if c.Trouble != "" {
-		return nil
-	}
-	return &score{Tally: protocol.Tally{Valid: c.Valid, Credit: c.Total}, Partial: true, Lent: lent}
+	return &score{Tally: machine, Account: &account, Lent: lent}
 }
 
 // Delivered counts the results that are valid or pending.
@@ -58,13 +50,13 @@ func (s *score) Instructions() string {
 
 // profileForm is the form for the owner's public name and team.
 type profileForm struct {
-	Name, Team string
-	Saved      bool
-	Wrong      string
+	control.Listing
+	Saved bool
+	Wrong string
 }
 
 func (s *Page) profile(w http.ResponseWriter, r *http.Request) {
-	form := profileForm{Name: strings.TrimSpace(r.PostFormValue("name")), Team: strings.TrimSpace(r.PostFormValue("team"))}
+	form := profileForm{Listing: control.Listing{Name: strings.TrimSpace(r.PostFormValue("name")), Team: strings.TrimSpace(r.PostFormValue("team"))}}
 	switch {
 	case r.PostForm.Has("hide"):
 		form.Wrong = sentence(s.Clusters.Appear(r.Context(), "", ""))

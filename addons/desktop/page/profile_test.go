@@ -20,8 +20,8 @@ func TestNameAndTeam(t *testing.T) {
 	_, base, browser := open(t, c)
 	listed := func(want string) {
 		l.WaitFor("the listing "+want, func() bool {
-			name, team := c.Status().Listing()
-			return name+"/"+team == want
+			l := c.Status().Listing()
+			return l.Name+"/"+l.Team == want
 		})
 	}
 	contains(t, post(t, browser, base+"/profile", own, "name=Ada", http.StatusUnprocessableEntity), "no cluster yet")

@@ -17,12 +17,10 @@ func clusterIDs(st control.Status) string {
 }
 
 // sameClusters refuses a form from a page that showed other clusters, because its project names may now mean a
-// successor's projects (V2). Pages of earlier releases name no clusters, and work until the first one is left.
+// successor's projects (V2).
 func (s *Page) sameClusters(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		st, shown := s.Machine.Status(), r.PostFormValue("shown")
-		hasFirst := len(st.Clusters) > 0 && st.Clusters[0].First
-		if shown == clusterIDs(st) || shown == "" && hasFirst {
+		if r.PostFormValue("shown") == clusterIDs(s.Machine.Status()) {
 			next(w, r)
 			return
 		}

@@ -63,15 +63,14 @@ type energyDay struct {
 }
 
 func energyOf(days []diary.Day) (d energyData) {
-	most := 0.0
-	for i, one := range days {
-		d.Total.Add(one)
-		if i < shownDays {
-			most = max(most, one.Joules)
-		}
+	d.Total = diary.Sum(days)
+	days = days[:min(len(days), shownDays)]
+	most := 1e-9
+	for _, one := range days {
+		most = max(most, one.Joules)
 	}
-	for _, one := range days[:min(len(days), shownDays)] {
-		d.Days = append(d.Days, energyDay{one, int(100 * one.Joules / max(most, 1e-9))})
+	for _, one := range days {
+		d.Days = append(d.Days, energyDay{one, int(100 * one.Joules / most)})
 	}
 	return d
 }

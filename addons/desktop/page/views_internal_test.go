@@ -28,8 +28,8 @@ func TestEverySettingIsOffered(t *testing.T) {
 			}
 			for _, value := range values {
 				var r plan.Rules
-				if err := settings.Choose(&r, f.Name, value); err != nil || valuesOf(settings.Of(&r))[f.Name] != value {
-					t.Errorf("%s=%s gives %q, %v", f.Name, value, valuesOf(settings.Of(&r))[f.Name], err)
+				if err := settings.Choose(&r, f.Name, value); err != nil || settings.Values(settings.Of(&r))[f.Name] != value {
+					t.Errorf("%s=%s gives %q, %v", f.Name, value, settings.Values(settings.Of(&r))[f.Name], err)
 				}
 			}
 		}
@@ -69,7 +69,7 @@ func TestScoreMentionsWorkForPartners(t *testing.T) {
 	}
 	status := control.Status{Clusters: []control.Cluster{{Totals: &protocol.Totals{}}}, Partners: []control.Partner{{Seconds: 60}}}
 	var page strings.Builder
-	err = p.pages.ExecuteTemplate(&page, "score", p.scoreOf(t.Context(), status))
+	err = p.pages.ExecuteTemplate(&page, "score", scoreOf(status))
 	if got := page.String(); err != nil || !strings.Contains(got, "work for partners") || strings.Contains(got, "first credit") {
 		t.Errorf("got %s (%v)", got, err)
 	}

@@ -4,15 +4,11 @@
 package partners
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 
-	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/addons/desktop/jsonfile"
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -22,10 +18,7 @@ import (
 // Folder is the directory, within the client's, that holds the homes' lists and a data directory for each partner.
 const Folder = "partners"
 
-const (
-	agreementFile = "agreement.json"
-	maxFile       = 2 * protocol.MaxPartnerList
-)
+const agreementFile = "agreement.json"
 
 // List is a cluster's verified partner list. It must not be modified.
 type List struct {
@@ -64,16 +57,13 @@ func listFile(dir string, home task.ClusterID) string {
 }
 
 // Save stores the list in a client's data directory.
-func (l *List) Save(dir string) error { return save(listFile(dir, l.Cluster.ID), l) }
+func (l *List) Save(dir string) error { return jsonfile.Write(listFile(dir, l.Cluster.ID), l) }
 
 // LoadList returns a home's stored list, or nil if there is none.
 func LoadList(dir string, home task.ClusterID) (*List, error) {
 	var stored List
-	err := load(listFile(dir, home), &stored)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+	found, err := jsonfile.Read(listFile(dir, home), &stored, "the client will download it again")
+	if !found || err != nil {
 		return nil, err
 	}
 	return OpenList(stored.Signed, home, stored.Network)
@@ -83,7 +73,9 @@ func LoadList(dir string, home task.ClusterID) (*List, error) {
 func (a *Agreement) Dir(dir string) string { return filepath.Join(dir, Folder, a.LocalID().String()) }
 
 // Save records the agreement in the partner's directory, so that results can be delivered after the agreement has ended.
-func (a *Agreement) Save(dir string) error { return save(filepath.Join(a.Dir(dir), agreementFile), a) }
+func (a *Agreement) Save(dir string) error {
+	return jsonfile.Write(filepath.Join(a.Dir(dir), agreementFile), a)
+}
 
 // Stored returns the agreements of the partners that have a data directory, and the directories that lack a valid one.
 func Stored(dir string) (all []Agreement, orphans []string) {
@@ -95,7 +87,7 @@ func Stored(dir string) (all []Agreement, orphans []string) {
 		}
 		var a Agreement
 		path := filepath.Join(dir, Folder, e.Name())
-		err = load(filepath.Join(path, agreementFile), &a)
+		_, err = jsonfile.Read(filepath.Join(path, agreementFile), &a, "the client will delete it")
 		if err == nil && a.Cluster.Check() == nil && a.LocalID() == id && a.Referrer != 0 {
 			all = append(all, a)
 		} else {
@@ -103,28 +95,4 @@ func Stored(dir string) (all []Agreement, orphans []string) {
 		}
 	}
 	return all, orphans
-}
-
-func save(path string, v any) error {
-	b, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	err = fsutil.MkdirAllSync(filepath.Dir(path), 0o700)
-	if err != nil {
-		return err
-	}
-	return fsutil.WriteFileAtomic(path, b, 0o600)
-}
-
-func load(path string, into any) error {
-	b, err := fsutil.ReadSmall(context.Background(), path, maxFile)
-	if err != nil {
-		return err
-	}
-	err = json.Unmarshal(b, into)
-	if err != nil {
-		return fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	return nil
 }

@@ -2,7 +2,6 @@ package rules_test
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -74,22 +73,6 @@ func TestRulesComeBackAsTheyWere(t *testing.T) {
 	}
 	if _, err := rules.Load(filepath.Join(t.TempDir(), "none"), here); !rules.Missing(err) {
 		t.Errorf("no file: %v", err)
-	}
-}
-
-// Older clients reject a file that has the key, even with the value no.
-func TestKeepAwakeIsWrittenOnlyWhileOn(t *testing.T) {
-	path, r := filepath.Join(t.TempDir(), rules.FileName), settings.Usual(here)
-	for _, on := range []bool{false, true, false, true} {
-		r.KeepAwake = on
-		if err := rules.Save(path, r, here); err != nil {
-			t.Fatal(err)
-		}
-		b, _ := os.ReadFile(path)
-		got, err := rules.Load(path, here)
-		if err != nil || got.KeepAwake != on || strings.Contains(string(b), "\nkeep_awake") != on || string(b) != string(rules.Encode(r)) {
-			t.Errorf("saved %v, loaded %v, %v, from:\n%s", on, got.KeepAwake, err, b)
-		}
 	}
 }
 

@@ -3,16 +3,12 @@
 package startup
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/jsonfile"
 	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
-	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 )
 
@@ -20,7 +16,7 @@ import (
 func File() string { return filepath.Join(userdir.Data(), "startup.json") }
 
 // Save makes c the client that the tray program runs.
-func Save(c supervise.Client) error { return save(File(), c) }
+func Save(c supervise.Client) error { return jsonfile.Write(File(), c) }
 
 // Remember records how a client was started in the background. It leaves out the name and the account, which the
 // client remembers itself, and which a later run may change.
@@ -30,7 +26,7 @@ func Remember(c supervise.Client) error {
 			c.Args = slices.Concat(c.Args[:i], c.Args[i+2:])
 		}
 	}
-	return save(filepath.Join(c.Dir, supervise.LastStartName), c)
+	return jsonfile.Write(filepath.Join(c.Dir, supervise.LastStartName), c)
 }
 
 // LastArgs returns the arguments that Remember recorded for a data directory. It returns nil if there are none, or if
@@ -41,17 +37,6 @@ func LastArgs(dir string) ([]string, error) {
 		return nil, err
 	}
 	return c.Args, nil
-}
-
-func save(path string, c supervise.Client) error {
-	b, err := json.MarshalIndent(c, "", "  ")
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-	return fsutil.WriteFileAtomic(path, b, 0o600)
 }
 
 // Load returns the saved client. It returns the default client if none is saved, and also along with an error.
@@ -69,26 +54,16 @@ func Last(program, dir string) supervise.Client {
 	return c
 }
 
+// load returns the client in a file, with the program of plain. It returns plain if the file is missing or unusable.
 func load(path string, plain supervise.Client) (supervise.Client, error) {
-	b, err := fsutil.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return plain, nil
-	}
-	if err != nil {
+	const remedy = "delete it to use the default settings"
+	c := supervise.Client{Program: plain.Program}
+	found, err := jsonfile.Read(path, &c, remedy)
+	if !found || err != nil {
 		return plain, err
 	}
-	c, err := decode(b)
-	if err != nil {
-		return plain, fmt.Errorf("%s is damaged (%w); delete it to use the default settings", path, err)
+	if c.Dir == "" || len(c.Args) == 0 {
+		return plain, fmt.Errorf("%s lacks data or args; %s", path, remedy)
 	}
-	c.Program = plain.Program
 	return c, nil
-}
-
-func decode(b []byte) (c supervise.Client, err error) {
-	err = json.Unmarshal(b, &c)
-	if err == nil && (c.Dir == "" || len(c.Args) == 0) {
-		err = errors.New("data or args is missing")
-	}
-	return c, err
 }

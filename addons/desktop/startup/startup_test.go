@@ -2,6 +2,7 @@ package startup
 
 import (
 	"os"
+	"path/filepath"
 	"reflect"
 	"testing"
 
@@ -39,10 +40,14 @@ func TestDefaultClientRepeatsItsLastStart(t *testing.T) {
 }
 
 // The file never chooses the program.
-func FuzzDecode(f *testing.F) {
+func FuzzLoad(f *testing.F) {
 	f.Add([]byte(`{"data":"d","args":["client"],"Program":"other.exe"}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if c, err := decode(b); err == nil && (c.Program != "" || c.Dir == "") {
+		path := filepath.Join(t.TempDir(), "startup.json")
+		if err := os.WriteFile(path, b, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if c, err := load(path, supervise.Client{}); err == nil && (c.Program != "" || c.Dir == "") {
 			t.Errorf("got %+v", c)
 		}
 	})

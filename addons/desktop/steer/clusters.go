@@ -175,6 +175,21 @@ func (c *Client) Close() error {
 	return errors.Join(errs...)
 }
 
+// Kept returns how many tasks remain for the next start. Run must have returned.
+func (c *Client) Kept() (n int) {
+	for _, m := range c.members() {
+		if m.agent != nil {
+			n += m.agent.Kept()
+		}
+	}
+	c.at.Lock()
+	defer c.at.Unlock()
+	for _, p := range c.lending.all {
+		n += p.kept
+	}
+	return n
+}
+
 type end struct {
 	of  *cluster
 	err error
@@ -362,16 +377,24 @@ func (c *Client) members() (all []member) {
 	return all
 }
 
-func (c *Client) each(do func(m member)) { inParallel(c.members(), do) }
-
-func inParallel(members []member, do func(m member)) {
+// askAll calls ask for all members at once, and returns their answers in order. One without an agent has the zero answer.
+func askAll[T any](members []member, ask func(m member) T) []T {
+	answers := make([]T, len(members))
 	var all sync.WaitGroup
-	for _, m := range members {
+	for i, m := range members {
 		if m.agent != nil {
-			all.Go(func() { do(m) })
+			all.Go(func() { answers[i] = ask(m) })
 		}
 	}
 	all.Wait()
+	return answers
+}
+
+func inParallel(members []member, do func(m member)) {
+	askAll(members, func(m member) any {
+		do(m)
+		return nil
+	})
 }
 
 func (c *Client) Sleep(ctx context.Context) {

@@ -41,6 +41,7 @@ type hub struct {
 	*coordinatortest.Cluster
 	address  string
 	projects int
+	stubs    map[string]http.HandlerFunc // they answer for their paths; set before volunteers start
 
 	mu       sync.Mutex
 	cut      bool
@@ -102,6 +103,11 @@ func (h *hub) roundTrip(r *http.Request) (*http.Response, error) {
 	switch {
 	case cut:
 		return nil, errors.New("connection refused")
+	case h.stubs[r.URL.Path] != nil:
+		answer := httptest.NewRecorder()
+		answer.Header().Set("Content-Type", "application/json")
+		h.stubs[r.URL.Path](answer, r)
+		return answer.Result(), nil
 	case h.old && r.URL.Path == protocol.PathSignedPartners:
 		answer := httptest.NewRecorder()
 		http.NotFound(answer, r)

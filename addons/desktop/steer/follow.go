@@ -47,7 +47,7 @@ func (m member) key() string {
 func (c *Client) Follow(ctx context.Context, q control.Follow) (*control.Succession, error) {
 	c.choosing.Lock()
 	defer c.choosing.Unlock()
-	c.each(func(m member) { // a notice may have been withdrawn since the last exchange
+	inParallel(c.members(), func(m member) { // a notice may have been withdrawn since the last exchange
 		ctx, cancel := context.WithTimeout(ctx, askFor)
 		defer cancel()
 		_ = c.readList(ctx, m.agent, 0) // if the cluster is gone, its stored list counts
@@ -131,7 +131,7 @@ func (c *Client) findCloser(id task.ClusterID) (closer, error) {
 	for _, m := range c.members() {
 		k := c.closerOf(m)
 		if k.notice != nil && (id.IsZero() || id == k.list.Cluster.ID) {
-			found, names = k, append(names, Unpinned(m.address))
+			found, names = k, append(names, control.Unpinned(m.address))
 		}
 	}
 	switch {
@@ -200,7 +200,7 @@ func (c *Client) succeed(ctx context.Context, q control.Follow, old closer, to d
 	s.URL, s.Projects, s.Joined = p.URL, p.Projects, p.Joined != ""
 	known := c.ListOf(p.ID)
 	if s.Joined && (known == nil || known.Cluster.Key != to.Key) {
-		return fmt.Errorf("the successor claims to be your cluster %s, but that cluster has not shown the same key; check with its operator", Unpinned(p.Joined))
+		return fmt.Errorf("the successor claims to be your cluster %s, but that cluster has not shown the same key; check with its operator", control.Unpinned(p.Joined))
 	}
 	if !s.Joined {
 		s.Suggested = c.suggest(old, p)
@@ -231,7 +231,7 @@ func (c *Client) succeed(ctx context.Context, q control.Follow, old closer, to d
 	}
 	return c.changeWith(ctx, change, slot, func(m *Membership) {
 		p.noteOrigin(m)
-		m.Name, m.Team, m.Carried = was.Name, was.Team, was.Name != ""
+		m.Listing, m.Carried = was.Listing, was.Name != ""
 	})
 }
 
@@ -259,7 +259,7 @@ func (c *Client) tend(ctx context.Context, m member) {
 		if m.agent.Rules().Left {
 			continue
 		}
-		m.noteCredit(c.Diary)
+		m.noteTotals(c.Diary)
 		c.keepListing(ctx, m)
 		k := c.closerOf(m)
 		if k.notice == nil {
@@ -287,12 +287,12 @@ func (c *Client) tellClosing(text string) {
 // to the cluster instead, unless the owner is already listed there.
 func (c *Client) keepListing(ctx context.Context, m member) {
 	s, was := m.agent.Status(), c.memberships.of(m.id)
-	now := listingOf(s.Totals)
+	now := control.ListingOf(s.Totals)
 	if s.Totals == nil || s.Failure != nil || was.Carried && (s.Barred || !s.Enrolled) {
 		return
 	}
-	if was.Carried && now.name == "" {
-		now = listing{was.Name, was.Team}
+	if was.Carried && now.Name == "" {
+		now = was.Listing
 		err := m.appear(ctx, now)
 		if errors.As(err, new(*protocol.Error)) {
 			c.tellClosing(fmt.Sprintf("The successor did not accept your public name (%v). To choose one: sheaf client appear NAME", err))
@@ -302,17 +302,7 @@ func (c *Client) keepListing(ctx context.Context, m member) {
 	}
 	_ = c.memberships.edit(m.id, func(m *Membership) { // the next call tries again
 		if m.Carried == was.Carried {
-			m.Name, m.Team, m.Carried = now.name, now.team, false
+			m.Listing, m.Carried = now, false
 		}
 	})
-}
-
-// closingQuestions returns a notification for each notice that the owner has not answered.
-func closingQuestions(s *control.Status) (all []need) {
-	for _, k := range s.Clusters {
-		if k.Closing != nil && !k.Closing.Declined {
-			all = append(all, need{"closing " + k.Closing.Token, "Will you follow your Sheaf cluster?", k.Closing.Question(), quietFor})
-		}
-	}
-	return all
 }

@@ -77,8 +77,7 @@ func TestFollowAfterHomeIsGone(t *testing.T) {
 		v.restart()
 		v.within(time.Minute, "the chosen project's job ends", chosenDone)
 		v.within(time.Minute, "the name and team arrive", func() bool {
-			name, team := v.Status().Listing()
-			return name == "Ada" && team == "Physics Club"
+			return v.Status().Listing() == control.Listing{Name: "Ada", Team: "Physics Club"}
 		})
 		got := v.Status()
 		if got.Owner != account || len(got.Clusters) != 1 || got.Clusters[0].Referrer != remote.Internet || got.Rules.ProjectsText() != "project-2@"+away.address {

@@ -8,40 +8,26 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/diary"
+	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// How often a cluster is asked for credit while nobody looks: often after the start, and then ever more seldom.
-const (
-	tallyFirst = 15 * time.Second
-	tallyEvery = 15 * time.Minute
-)
-
 const maxJobName = 120 // how much of it is kept, in bytes
 
-// Tally asks the clusters what this machine earned, until ctx ends, so that credit falls on the day on which it was
-// granted. It asks nothing once the jobs of its results have ended, and respects pauses and limits on the network.
-func (c *Client) Tally(ctx context.Context) {
-	began := time.Now()
-	_ = pace.Every(ctx, tallyFirst, func() error {
-		now, paused := time.Now(), c.Status().Rules.Paused
-		c.each(func(m member) {
-			m.asks.Lock()
-			defer m.asks.Unlock()
+// followJobs keeps the diary's unfinished jobs up to date until ctx is done, so that a stopped client can still name
+// them. It asks often after the start, then ever more seldom, and respects pauses and limits on the network.
+func (c *Client) followJobs(ctx context.Context) {
+	for wait := 15 * time.Second; pace.Sleep(ctx, wait); wait = min(wait+wait/4, 15*time.Minute) {
+		inParallel(c.members(), func(m member) {
 			s := m.agent.Status()
-			may := m.runs && s.Enrolled && s.Failure == nil && !s.Barred && !paused
-			news := m.last.at.IsZero() || m.last.trouble != "" || len(m.openJobs(c.Diary)) > 0
-			if may && news && now.Sub(m.last.at) >= min(now.Sub(began)/4, tallyEvery) {
-				ctx, cancel := context.WithTimeout(ctx, askFor)
-				defer cancel()
-				m.tally(ctx, now, c.Diary)
+			if m.runs && s.Failure == nil && !s.Barred && s.Reason.Code != plan.CodePaused {
+				m.askJobs(ctx, c.Diary)
 			}
 		})
-		return nil
-	})
+	}
 }
 
 // has reports whether a project, as its owner names it, is this cluster's.
@@ -50,15 +36,11 @@ func (m member) has(project string) bool {
 	return of == m.name
 }
 
-func (m member) openJobs(d *diary.Diary) []diary.Job {
-	return slices.DeleteFunc(d.Jobs(), func(j diary.Job) bool { return !j.Open() || !m.has(j.Project) })
-}
-
-// askJobs asks about those that have not ended, for a part of the time that there is. The caller holds asks.
+// askJobs updates the diary's unfinished jobs. It leaves most of askFor to other questions.
 func (m member) askJobs(ctx context.Context, d *diary.Diary) {
 	ctx, cancel := context.WithTimeout(ctx, askFor/3)
 	defer cancel()
-	open := m.openJobs(d)
+	open := slices.DeleteFunc(d.Jobs(), func(j diary.Job) bool { return !j.Open() || !m.has(j.Project) })
 	for _, j := range open[:min(len(open), askMost)] {
 		var v protocol.JobView
 		err := m.agent.Read(ctx, protocol.PathJobs+"/"+j.Job.String(), &v)
@@ -72,22 +54,20 @@ func (m member) askJobs(ctx context.Context, d *diary.Diary) {
 	}
 }
 
-// tally asks for jobs first: the total then has all that the ended ones brought. The caller holds asks.
-func (m member) tally(ctx context.Context, now time.Time, d *diary.Diary) {
-	m.askJobs(ctx, d)
-	key := m.agent.Status().HostKey
-	err := m.agent.Read(ctx, protocol.PathHosts+"/"+key.String(), &m.last.host)
-	if m.last.at, m.last.trouble = now, trouble(err); err == nil {
-		d.Earned(now, key, m.last.host.Credit, m.last.host.Valid <= m.agent.Status().Counts.Acknowledged)
+// noteTotals records the credit in the cluster's latest reply.
+func (m member) noteTotals(d *diary.Diary) {
+	if m.agent == nil {
+		return
+	}
+	if t := m.agent.Status().Totals; t != nil {
+		m.noteCredit(d, t.Host)
 	}
 }
 
-// noteCredit records the credit in the cluster's latest reply, so that the daily figures keep up with the total.
-func (m member) noteCredit(d *diary.Diary) {
+// noteCredit records the machine's total, so that the daily figures keep up with it.
+func (m member) noteCredit(d *diary.Diary, t protocol.Tally) {
 	s := m.agent.Status()
-	if s.Totals != nil {
-		d.Earned(time.Now(), s.HostKey, s.Totals.Host.Credit, s.Totals.Host.Valid <= s.Counts.Acknowledged)
-	}
+	d.Earned(time.Now(), s.HostKey, t.Credit, t.Valid <= s.Counts.Acknowledged)
 }
 
 func describe(j *diary.Job, v *protocol.JobView) {

@@ -39,6 +39,7 @@ type partner struct {
 	wanted   bool
 	keyWrong bool
 	done     bool     // it is not wanted, and has everything back
+	kept     int      // tasks that its last agent left for the next
 	projects []string // that it has; fetched only if the owner denies some
 	changed  chan struct{}
 }
@@ -216,7 +217,7 @@ func (c *Client) partnerViews(had map[task.ClusterID]time.Duration) (views []con
 		if i := slices.IndexFunc(c.lending.all, func(p *partner) bool { return p.id == id }); i >= 0 {
 			tasks = append(tasks, c.lending.all[i].describe(&v)...)
 		}
-		v.Text = quantity.Clip(quantity.Printable(v.Text), maxAbout) // it may quote the partner
+		v.Text = quantity.Clip(quantity.Printable(v.Text), control.MaxText) // it may quote the partner
 		views = append(views, v)
 	}
 	return views, tasks
@@ -237,13 +238,7 @@ func (p *partner) describe(v *control.Partner) (tasks []control.Task) {
 	v.Title = cmp.Or(v.Title, s.Profile.Name)
 	v.Site, v.Totals, v.Offline = pageOf(s.Members, "/"), s.Totals, s.Failure != nil
 	v.Unapproved = p.wanted && !s.Rules.AllowAll && (s.Reason.Code == plan.CodeNoProject || s.PassedBy == task.ReasonNotAllowed)
-	for _, t := range s.Tasks {
-		view := taskOf(&t, p.name, s.Members)
-		if view.Runs {
-			v.Runs++
-		}
-		tasks = append(tasks, view)
-	}
+	tasks, v.Runs = tasksOf(&s, p.name)
 	switch {
 	case !p.wanted && p.listed && v.State == control.PartnerChecking: // the whole client is finishing
 		v.State, v.Text = control.PartnerEnding, s.Reason.Text
@@ -265,7 +260,7 @@ func (c *Client) addPartners(out *control.Status, had map[task.ClusterID]time.Du
 	out.Partners, out.Tasks = views, append(out.Tasks, tasks...)
 	all := slices.Clone(out.Clusters)
 	for i := range all {
-		all[i].Name = Unpinned(all[i].Name)
+		all[i].Name = control.Unpinned(all[i].Name)
 	}
 	for _, p := range views {
 		if p.Runs > 0 {
@@ -273,7 +268,7 @@ func (c *Client) addPartners(out *control.Status, had map[task.ClusterID]time.Du
 		}
 	}
 	out.Code, out.Text = together(all)
-	if out.Code == plan.CodeNoWork && slices.ContainsFunc(tasks, func(t control.Task) bool { return t.Code == plan.CodeCrowded }) {
+	if out.Code == plan.CodeNoWork && anyCrowded(tasks) {
 		out.Code, out.Text = plan.CodeCrowded, crowdedText
 	}
 	c.at.Lock()

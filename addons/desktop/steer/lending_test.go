@@ -45,7 +45,7 @@ func TestPartnerGetsIdleTimeOnlyAfterOptingIn(t *testing.T) {
 		if own.AccountKey != lent.AccountKey || own.HostKey == lent.HostKey {
 			w.Error("want the same account, and another host key")
 		}
-		if tally, _, _ := v.Status().Tallies(); tally.Credit != 0 || v.Credit(w.Context()).Total != 0 {
+		if tally, _, _ := v.Status().Tallies(); tally.Credit != 0 || v.Credit(w.Context()).Credit != 0 {
 			w.Error("the partner's credit counts as home's")
 		}
 		if n, _ := third.seen(); n > 0 || len(v.Status().Partners) != 1 || v.ListOf(away.ID()) != nil {
@@ -79,6 +79,21 @@ func TestHomeDisplacesAPartner(t *testing.T) {
 		}
 		v.within(15*time.Second, "home's job ends", done)
 		v.within(time.Minute, "the partner is back", func() bool { return v.partner(away).Runs == 2 })
+	})
+}
+
+func TestTasksKeptForAPartnerAreCounted(t *testing.T) {
+	inCommons(t, func(w *commons, home, away *hub) {
+		home.Lend(away.Cluster, 0)
+		w.submit(away, 1, time.Hour)
+		v := w.volunteer(home, 1)
+		v.within(10*time.Second, "the partner computes", func() bool { return v.partner(away).Runs == 1 })
+		v.stop()
+		if kept := v.Kept(); kept != 1 {
+			w.Errorf("%d tasks are said to remain, want 1", kept)
+		}
+		v.restart()
+		v.within(10*time.Second, "the task starts again", func() bool { return v.partner(away).Runs == 1 })
 	})
 }
 

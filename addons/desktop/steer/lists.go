@@ -62,7 +62,7 @@ func (c *Client) loadLists() {
 	var err error
 	c.lending.homes, err = LoadHomes(c.Config.Dir, c.idOf(c.all[0]))
 	if err != nil {
-		c.Config.Logger.Warn("cannot read a stored partner list; will download it again", "error", err)
+		c.Config.Logger.Warn("cannot use a stored partner list", "error", err)
 	}
 	c.reviewPartners()
 }
@@ -124,7 +124,7 @@ func (c *Client) readList(ctx context.Context, agent *client.Agent, announced ui
 	if protocol.HasCode(err, protocol.CodeNotFound) && announced == 0 {
 		c.at.Lock()
 		defer c.at.Unlock()
-		c.reviewPartners() // the cluster is too old to have any, but other clusters' partners may be waiting for its ID
+		c.reviewPartners() // the cluster lacks the add-on, but other clusters' partners may be waiting for its ID
 		return nil
 	}
 	if err != nil {

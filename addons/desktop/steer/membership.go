@@ -2,10 +2,8 @@ package steer
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path/filepath"
 	"reflect"
@@ -13,15 +11,15 @@ import (
 	"sync"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/addons/desktop/jsonfile"
 	"github.com/sheafgrid/sheaf/addons/desktop/partners"
 	"github.com/sheafgrid/sheaf/client/journal"
-	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// MembershipFile holds a client's Memberships. They are not in the rules, because older clients reject unknown keys.
+// MembershipFile holds a client's Memberships.
 const MembershipFile = "memberships.json"
 
 // Membership records how the owner came to a cluster, and what is needed to follow it elsewhere.
@@ -33,10 +31,9 @@ type Membership struct {
 	Moving   bool           `json:"moving,omitempty"`   // the journal still has the former addresses
 	Declined string         `json:"declined,omitempty"` // the token of a notice
 
-	// Name and Team are the owner's public listing, which a cluster that has closed can no longer tell.
-	Name    string `json:"name,omitempty"`
-	Team    string `json:"team,omitempty"`
-	Carried bool   `json:"carried,omitempty"` // they come from the predecessor, and have not been sent yet
+	// Listing is kept because a cluster that has closed can no longer tell it.
+	control.Listing
+	Carried bool `json:"carried,omitempty"` // it comes from the predecessor, and has not been sent yet
 }
 
 // Memberships is indexed by cluster ID. The first cluster has the zero ID.
@@ -44,27 +41,12 @@ type Memberships map[task.ClusterID]Membership
 
 // LoadMemberships reads the memberships from a client's data directory.
 func LoadMemberships(dir string) (all Memberships, err error) {
-	path := filepath.Join(dir, MembershipFile)
-	b, err := fsutil.ReadSmall(context.Background(), path, 1<<20)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	err = json.Unmarshal(b, &all)
-	if err != nil {
-		return nil, fmt.Errorf("%s is damaged (%w). Restore it, or delete it to trust your clusters as if you had typed their addresses", path, err)
-	}
-	return all, nil
+	_, err = jsonfile.Read(filepath.Join(dir, MembershipFile), &all, "restore it, or delete it to trust your clusters as if you had typed their addresses")
+	return all, err
 }
 
 func (all Memberships) save(dir string) error {
-	b, err := json.Marshal(all)
-	if err != nil {
-		return err
-	}
-	return fsutil.WriteForDirOwner(filepath.Join(dir, MembershipFile), b, 0o600)
+	return jsonfile.Write(filepath.Join(dir, MembershipFile), all)
 }
 
 // CopyOrigins tells a new data directory which of another's addresses came from a list or a notice, so that they stay

@@ -1,10 +1,15 @@
 package steer
 
 import (
+	"encoding/json"
 	"errors"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -22,4 +27,26 @@ func TestNativeObstacles(t *testing.T) {
 			t.Errorf("meter %#x: got %q, want %q", meter, got, want)
 		}
 	}
+}
+
+func TestDenyingOneOfAllRunsNoProbe(t *testing.T) {
+	inCommons(t, func(w *commons, home, _ *hub) {
+		home.stubs = map[string]http.HandlerFunc{protocol.PathProjects: func(out http.ResponseWriter, _ *http.Request) {
+			_ = json.NewEncoder(out).Encode([]protocol.ProjectView{{Name: "a", NativeMeter: task.MeterLinuxAMD64}, {Name: "b"}})
+		}}
+		v, probed := w.volunteer(home, 1), false
+		v.Probes = &Probes{Native: func() error {
+			probed = true
+			return errors.New("no namespaces")
+		}}
+		v.do(control.Change{AllowNative: []string{"unlisted"}})
+		v.do(control.Change{Deny: []string{"b"}})
+		if allowed := v.Current().Allow; probed || !slices.Equal(allowed, []string{"a", "unlisted"}) {
+			w.Errorf("probed: %t, allowed: %v", probed, allowed)
+		}
+		projects, err := v.Projects(w.Context())
+		if err != nil || projects[0].Obstacle() == "" {
+			w.Errorf("the next list lacks the obstacle: %+v, %v", projects, err)
+		}
+	})
 }

@@ -22,8 +22,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// NoNotices is the file in a data folder that turns notices off. It is no line of the rules, because earlier programs
-// refuse rules that they do not know.
+// NoNotices is the file in a data directory that turns notifications off.
 const NoNotices = "notices.off"
 
 // Notices reports whether the client of a data folder may show notices on the desktop.
@@ -110,66 +109,52 @@ func (n *notifier) tell(ctx context.Context, now time.Time, one need) {
 	n.client.Diary.Tell(one.key, now.Add(one.quiet))
 }
 
-// needs are the present ones, the worst first. An owner who paused the client wants to hear nothing of it.
+// needs returns the present needs, the worst first. An owner who has paused the client wants to hear of none.
 func (n *notifier) needs(ctx context.Context) (all []need) {
-	s, rules := n.client.Status(), n.client.Current()
+	s := n.client.Status()
 	if s.Rules.Paused {
 		return nil
 	}
-	all = append(closingQuestions(&s), needsOfRules(&s)...)
-	var projects []need
+	for _, c := range s.Closings() {
+		all = append(all, need{"closing " + c.Token, "Will you follow your Sheaf cluster?", c.Question(), quietFor})
+	}
+	if s.Mistake != "" {
+		all = append(all, need{"mistake", "Your Sheaf rules contain an error", s.MistakeText(), quietFor})
+	}
+	if s.Rules.Missing != "" {
+		all = append(all, need{"missing", "Sheaf cannot check one of your limits", s.Rules.MissingText() + " More: sheaf client why", quietFor})
+	}
+	if s.Code == plan.CodeNoProject {
+		all = append(all, need{"no project", "Sheaf needs you to choose a project", "No projects are allowed yet. To choose one: sheaf client open", projectQuiet})
+	}
 	for _, m := range n.client.members() {
-		if !m.runs {
-			if m.wrong != nil {
-				all = append(all, stopped(m.name, m.wrong))
-			}
-			continue
-		}
-		status := m.agent.Status()
-		all = append(all, needsOfCluster(m.name, &status)...)
-		if status.PassedBy == task.ReasonNotAllowed && s.Code != plan.CodeComputing && !status.Barred {
-			for _, name := range m.waiting(ctx) {
-				if of := rules.Of(m.id); !of.Allows(name) {
-					projects = append(projects, waitsForYes(control.Full(name, m.name)))
-				}
-			}
+		if m.runs {
+			all = append(all, needsOfCluster(m.name, new(m.agent.Status()))...)
+		} else if m.wrong != nil {
+			all = append(all, stopped(m.name, m.wrong))
 		}
 	}
-	if s.Code != plan.CodeComputing {
-		projects = append(projects, n.partnerQuestions(ctx, &rules)...)
-	}
-	return append(all, projects...)
-}
-
-// partnerQuestions names the partners' projects that have work, and that the owner has neither allowed nor denied. They
-// are the only notices that a partner can cause.
-func (n *notifier) partnerQuestions(ctx context.Context, rules *plan.Rules) (all []need) {
-	for _, m := range n.client.borrowers() {
-		s := m.agent.Status()
-		if s.Barred || s.Rules.AllowAll || s.Rules.Finishing || s.PassedBy != task.ReasonNotAllowed && s.Reason.Code != plan.CodeNoProject {
-			continue
-		}
-		denied := rules.Partners.About(m.name, s.Cluster).Deny
-		for _, name := range m.waiting(ctx) {
-			if !s.Rules.Allows(name) && !slices.Contains(denied, name) && !slices.Contains(denied, control.All) {
-				all = append(all, waitsForYes(control.Full(name, m.name)))
-			}
+	for _, m := range n.client.everyone() {
+		if m.runs && s.Code != plan.CodeComputing {
+			all = append(all, m.questions(ctx, n.client.Current())...)
 		}
 	}
 	return all
 }
 
-const seeWhy = " More: sheaf client why"
-
-func needsOfRules(s *control.Status) (all []need) {
-	if s.Mistake != "" {
-		all = append(all, need{"mistake", "Your Sheaf rules contain an error", "The earlier rules still apply. " + s.Mistake, quietFor})
+// questions asks about the cluster's projects that have work, and that the owner has neither allowed nor denied. They
+// are the only notifications that a partner can cause.
+func (m member) questions(ctx context.Context, rules plan.Rules) (all []need) {
+	s := m.agent.Status()
+	passedBy := s.PassedBy == task.ReasonNotAllowed || m.lent && s.Reason.Code == plan.CodeNoProject
+	if !passedBy || s.Barred || s.Rules.AllowAll || s.Rules.Finishing {
+		return nil
 	}
-	if s.Rules.Missing != "" {
-		all = append(all, need{"missing", "Sheaf cannot check one of your limits", "No tasks are running, because this machine cannot tell " + s.Rules.Missing + "." + seeWhy, quietFor})
-	}
-	if s.Code == plan.CodeNoProject {
-		all = append(all, need{"no project", "Sheaf needs you to choose a project", "No projects are allowed yet. To choose one: sheaf client open", projectQuiet})
+	denied := rules.Partners.About(m.name, s.Cluster).Deny
+	for _, name := range m.waiting(ctx) {
+		if !s.Rules.Allows(name) && !slices.Contains(denied, name) && !slices.Contains(denied, control.All) {
+			all = append(all, waitsForYes(control.Full(name, m.name)))
+		}
 	}
 	return all
 }

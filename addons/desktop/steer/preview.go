@@ -11,10 +11,12 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/directory"
 	"github.com/sheafgrid/sheaf/internal/remote"
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
+
+// ErrFirstUnknown keeps a client from joining its first cluster a second time.
+var ErrFirstUnknown = errors.New("the client has not reached its first cluster yet, so it cannot tell whether this is a different cluster. Try again later")
 
 // Preview describes a cluster to an owner who is deciding whether to compute for it.
 type Preview struct {
@@ -53,7 +55,7 @@ func (c *Client) preview(ctx context.Context, e directory.Entry, plainHTTP bool)
 		known := cmp.Or(m.id, m.agent.Status().Cluster, c.Config.Cluster)
 		c.at.Unlock()
 		if known.IsZero() {
-			return nil, errors.New("the client has not reached its first cluster yet, so it cannot tell whether this is a different cluster. Try again later")
+			return nil, ErrFirstUnknown
 		}
 		if known == p.ID {
 			// Any server can claim this ID, so the descriptions must come from the cluster that gets the consent.
@@ -66,21 +68,15 @@ func (c *Client) preview(ctx context.Context, e directory.Entry, plainHTTP bool)
 			return nil, err
 		}
 	}
-	var listed []protocol.ProjectView
-	if err := read(ctx, protocol.PathProjects, &listed); err != nil {
+	p.Projects, err = ReadProjects(ctx, read, nil)
+	if err != nil {
 		return nil, fmt.Errorf("cannot list the cluster's projects: %w", err)
 	}
 	var profile protocol.Profile
-	_ = read(ctx, protocol.PathProfile, &profile) // older clusters have none
+	_ = read(ctx, protocol.PathProfile, &profile) // it is optional
 	p.Profile = profile.Sanitized()
-	for _, v := range listed {
-		if task.CheckHandle(v.Name) != nil || v.Name == control.All {
-			continue
-		}
-		p.Projects = append(p.Projects, control.Project{
-			Name: v.Name, About: quantity.Clip(quantity.Printable(v.Description), maxAbout), Known: true, ProjectProfile: v.Profile.Sanitized(),
-			Allowed: allowed(v.Name), Credit: v.Credit, Request: (*Probes)(nil).request(&v),
-		})
+	for i, v := range p.Projects {
+		p.Projects[i].Allowed = allowed(v.Name)
 	}
 	slices.SortFunc(p.Projects, func(a, b control.Project) int { return strings.Compare(a.Name, b.Name) })
 	return p, nil

@@ -4,63 +4,47 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 )
 
 // Appear sets the owner's public name and team on every cluster. An empty name removes the owner from the lists.
 func (c *Client) Appear(ctx context.Context, name, team string) error {
-	var mu sync.Mutex
 	var saved []string
 	var failures []error
-	several := len(c.members()) > 1
-	c.each(func(m member) {
-		err := m.appear(ctx, listing{name, team})
-		mu.Lock()
-		defer mu.Unlock()
-		switch {
-		case err == nil:
-			saved = append(saved, Unpinned(m.address))
-		case several:
-			failures = append(failures, fmt.Errorf("not saved at %s: %w", Unpinned(m.address), err))
-		default:
-			failures = append(failures, err)
+	members := slices.DeleteFunc(c.members(), func(m member) bool { return m.agent == nil })
+	for i, err := range askAll(members, func(m member) error { return m.appear(ctx, control.Listing{Name: name, Team: team}) }) {
+		address := control.Unpinned(members[i].address)
+		if err == nil {
+			saved = append(saved, address)
+		} else if len(members) > 1 {
+			err = fmt.Errorf("not saved at %s: %w", address, err)
 		}
-	})
+		failures = append(failures, err)
+	}
 	switch {
-	case len(saved)+len(failures) == 0:
+	case len(members) == 0:
 		return errors.New("the client has no cluster yet; join one first")
-	case len(saved) > 0 && len(failures) > 0:
+	case len(saved) > 0 && len(saved) < len(members):
 		return fmt.Errorf("saved at %s, but %w", strings.Join(saved, ", "), errors.Join(failures...))
 	}
 	return errors.Join(failures...)
 }
 
-type listing struct{ name, team string }
-
-func listingOf(t *protocol.Totals) listing {
-	switch {
-	case t == nil:
-		return listing{}
-	case t.Team == nil:
-		return listing{name: t.Name}
-	}
-	return listing{t.Name, t.Team.Name}
-}
-
 // appear changes the listing, then waits briefly for the agent's status to show the cluster's spelling of it.
-func (m member) appear(ctx context.Context, want listing) error {
-	before := listingOf(m.agent.Status().Totals)
-	if err := m.agent.Appear(ctx, want.name, want.team); err != nil {
+func (m member) appear(ctx context.Context, want control.Listing) error {
+	before := control.ListingOf(m.agent.Status().Totals)
+	if err := m.agent.Appear(ctx, want.Name, want.Team); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
-	for want != before && listingOf(m.agent.Status().Totals) == before {
+	for want != before && control.ListingOf(m.agent.Status().Totals) == before {
 		if !pace.Sleep(ctx, 20*time.Millisecond) {
 			break
 		}

@@ -32,7 +32,7 @@ func (c *Client) checkAddress(p *Preview) error {
 		}
 	}
 	if p.Joined != "" {
-		return fmt.Errorf("%s claims to be your cluster %s, which does not announce that address. To allow more of your cluster's projects: sheaf client allow PROJECT", wanted.Base, Unpinned(p.Joined))
+		return fmt.Errorf("%s claims to be your cluster %s, which does not announce that address. To allow more of your cluster's projects: sheaf client allow PROJECT", wanted.Base, control.Unpinned(p.Joined))
 	}
 	return fmt.Errorf("%s claims to be a cluster that you left, but that cluster had a different address. If you want to rejoin it, enter %s", wanted.Base, known[0])
 }
@@ -47,7 +47,7 @@ func (c *Client) knownAddresses(id task.ClusterID) (urls []string, err error) {
 		}
 	}
 	dir := filepath.Join(c.Config.Dir, Folder, id.String())
-	stored, err := storedState(dir)
+	stored, err := StoredState(dir)
 	urls = client.URLs(stored.Members)
 	if stored.Choice.URL != "" {
 		urls = slices.Insert(urls, 0, stored.Choice.URL)

@@ -5,17 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/diary"
-	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/remote"
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -37,75 +34,79 @@ type asked struct {
 	at      time.Time
 	results map[task.AttemptID]time.Time // when each was asked for
 
-	projects []protocol.ProjectView
+	projects []control.Project // without what the rules say of them
 	listed   time.Time
-	unlisted error // why that failed
+	unlisted string // why that failed
 
 	waiting []string  // projects with running jobs
 	waited  time.Time // when that was asked
 }
 
-// Credit is what this machine earned, and what became of its latest results. It asks its clusters for some seconds.
+// Credit returns what this machine earned, and what became of its latest results. It asks its clusters for some seconds.
 func (c *Client) Credit(ctx context.Context) control.Credit {
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
-	var mu sync.Mutex
-	var clusters []control.ClusterCredit
-	inParallel(c.everyone(), func(m member) {
-		if m.lent { // the credit that a partner claims to have granted is not added to anything
-			m.asks.Lock()
-			defer m.asks.Unlock()
-			m.askFates(ctx, time.Now(), c.Diary)
-			m.askJobs(ctx, c.Diary)
-			return
-		}
-		v := m.credit(ctx, c.Diary)
-		mu.Lock()
-		defer mu.Unlock()
-		clusters = append(clusters, v)
-	})
+	everyone := c.everyone()
+	earned := askAll(everyone, func(m member) control.Earnings { return m.earnings(ctx, c.Diary) })
 	out := History(c.Diary)
-	out.Clusters = slices.SortedFunc(slices.Values(clusters), func(a, b control.ClusterCredit) int { return strings.Compare(a.Name, b.Name) })
+	for i, m := range everyone {
+		if m.agent == nil {
+			continue
+		}
+		s, v := m.agent.Status(), earned[i]
+		for i, j := range out.Jobs {
+			if m.has(j.Project) && j.State != diary.Unlisted {
+				out.Jobs[i].Page = pageOf(s.Members, "/jobs/"+j.Job.Job.String())
+			}
+		}
+		if !m.lent {
+			out.Clusters = append(out.Clusters, control.ClusterCredit{Name: m.address, Earnings: v})
+		} else if v.Tally != (protocol.Tally{}) {
+			out.Partners = append(out.Partners, control.ClusterCredit{Name: m.address, Earnings: v})
+		}
+	}
 	for _, v := range out.Clusters {
-		out.Total += v.Total
-		out.Valid += v.Valid
+		control.AddTally(&out.Tally, v.Tally)
 		out.Wrong += v.Wrong
-		out.Pending += v.Pending
-		out.PendingResults += v.PendingResults
 		if v.Trouble != "" && len(out.Clusters) > 1 {
 			v.Trouble = v.Name + ": " + v.Trouble
 		}
-		out.Trouble = strings.TrimPrefix(strings.TrimSuffix(out.Trouble+"; "+v.Trouble, "; "), "; ")
+		out.Trouble = control.JoinKnown("; ", out.Trouble, v.Trouble)
 	}
 	if len(out.Clusters) == 1 {
 		out.Clusters = nil
 	}
-	for _, m := range c.everyone() {
-		for i, j := range out.Jobs {
-			if m.agent != nil && m.has(j.Project) && j.State != diary.Unlisted {
-				out.Jobs[i].Page = pageOf(m.agent.Status().Members, "/jobs/"+j.Job.Job.String())
-			}
-		}
-	}
 	return out
 }
 
-func (m member) credit(ctx context.Context, d *diary.Diary) control.ClusterCredit {
+// earnings updates the diary's jobs and results, and returns what the machine has earned. At a partner, it returns
+// what the account has earned.
+func (m member) earnings(ctx context.Context, d *diary.Diary) (e control.Earnings) {
 	m.asks.Lock()
 	defer m.asks.Unlock()
-	now := time.Now()
+	due := time.Since(m.last.at) >= totalEvery || m.last.trouble != ""
+	if due {
+		m.askJobs(ctx, d)
+	}
 	if m.last.trouble == "" {
-		m.askFates(ctx, now, d) // first: what was earned in all is then no older than this
+		m.askFates(ctx, time.Now(), d) // before the total, which then includes these results
 	}
-	if now.Sub(m.last.at) >= totalEvery || m.last.trouble != "" {
-		m.tally(ctx, now, d)
+	s := m.agent.Status()
+	if m.lent {
+		if s.Totals != nil {
+			e.Tally = s.Totals.Account
+		}
+		return e
 	}
-	m.noteCredit(d)
-	t := reconcile(m.agent.Status().Totals, &m.last.host)
-	return control.ClusterCredit{
-		Name: m.address, Total: t.Credit, Valid: t.Valid, Pending: t.PendingCredit, PendingResults: t.PendingResults,
-		Wrong: m.last.host.Wrong, Trouble: m.last.trouble,
+	if due {
+		m.last.trouble = trouble(m.agent.Read(ctx, protocol.PathHosts+"/"+s.HostKey.String(), &m.last.host))
+		m.last.at = time.Now()
 	}
+	e = control.Earnings{Tally: reconcile(m.agent.Status().Totals, &m.last.host), Wrong: m.last.host.Wrong, Trouble: m.last.trouble}
+	if e.Trouble == "" {
+		m.noteCredit(d, e.Tally)
+	}
+	return e
 }
 
 // results are those of a diary, with what became of them.
@@ -134,7 +135,7 @@ func trouble(err error) string {
 
 func (m member) askFates(ctx context.Context, now time.Time, d *diary.Diary) {
 	before, left := m.last.results, askMost
-	over := map[task.JobID]bool{}
+	jobs := d.Jobs()
 	m.last.results = map[task.AttemptID]time.Time{}
 	for _, r := range d.Results() {
 		if !m.has(r.Project) || r.Fate != nil || !r.Taken() {
@@ -146,8 +147,9 @@ func (m member) askFates(ctx context.Context, now time.Time, d *diary.Diary) {
 		}
 		left--
 		m.last.results[r.Attempt] = now
-		fate := m.fate(ctx, &r)
-		if fate == nil && m.cancelled(ctx, r.Job, over) {
+		fate, answered := m.fate(ctx, &r)
+		cancelled := func(j diary.Job) bool { return j.Job == r.Job && j.Project == r.Project && j.State == jobCancelled }
+		if fate == nil && answered && slices.ContainsFunc(jobs, cancelled) {
 			fate = &diary.Fate{State: jobCancelled}
 		}
 		if fate != nil {
@@ -159,13 +161,14 @@ func (m member) askFates(ctx context.Context, now time.Time, d *diary.Diary) {
 	}
 }
 
-func (m member) fate(ctx context.Context, r *diary.Result) *diary.Fate {
+// fate returns nil if the result has no verdict, or if the cluster has not answered. A refusal is the answer for a
+// private job's task without a verdict, and for a job that is gone.
+func (m member) fate(ctx context.Context, r *diary.Result) (fate *diary.Fate, answered bool) {
 	var page protocol.AttemptPage
 	path := fmt.Sprintf("%s/%s/levels/%d/attempts?from=%d&limit=1", protocol.PathJobs, r.Job, r.Level, r.Index)
-	if m.agent.Read(ctx, path, &page) != nil {
-		return nil
+	if err := m.agent.Read(ctx, path, &page); err != nil {
+		return nil, protocol.HasCode(err, protocol.CodeNotAllowed) || protocol.HasCode(err, protocol.CodeNotFound)
 	}
-	var fate *diary.Fate
 	agreed := 0
 	for _, a := range page.Attempts {
 		switch {
@@ -178,20 +181,10 @@ func (m member) fate(ctx context.Context, r *diary.Result) *diary.Fate {
 	if fate != nil && fate.State == "valid" {
 		fate.Agreed = agreed
 	}
-	return fate
+	return fate, true
 }
 
 const jobCancelled = "cancelled" // the state of a result whose job was cancelled before its task was final
-
-func (m member) cancelled(ctx context.Context, job task.JobID, known map[task.JobID]bool) bool {
-	if is, ok := known[job]; ok {
-		return is
-	}
-	var v protocol.JobView
-	err := m.agent.Read(ctx, protocol.PathJobs+"/"+job.String(), &v)
-	known[job] = err == nil && v.State == "cancelled"
-	return known[job]
-}
 
 // told is what became of a task, for the machine's owner: a word for programs, and a sentence.
 func told(r *diary.Result) (state, text string) {
@@ -215,7 +208,7 @@ func told(r *diary.Result) (state, text string) {
 	}
 	switch f := r.Fate; {
 	case f.State == "valid" && f.Agreed > 0:
-		return "valid", fmt.Sprintf("It counts: %s got the same result.", others(f.Agreed))
+		return "valid", "It counts: " + terminal.Plural(f.Agreed, "other volunteer") + " got the same result."
 	case f.State == "valid":
 		return "valid", "It counts. Nobody else computed the task."
 	case f.State == "wrong":
@@ -228,115 +221,10 @@ func told(r *diary.Result) (state, text string) {
 	return "not_needed", "It was not needed: others had finished the task."
 }
 
-func others(n int) string {
-	if n == 1 {
-		return "another volunteer"
-	}
-	return fmt.Sprintf("%d other volunteers", n)
-}
-
-// Projects are those of all clusters, allowed or not. It is an error only that no cluster answers.
-func (c *Client) Projects(ctx context.Context) ([]control.Project, error) {
-	rules := c.Current()
-	var mu sync.Mutex
-	found, wrong := map[string][]control.Project{}, []error{}
-	inParallel(c.everyone(), func(m member) {
-		if m.lent && (m.agent.Rules().Finishing || m.agent.Status().Failure != nil) {
-			return
-		}
-		projects, err := m.projects(ctx, m.rules(rules), c.Probes)
-		mu.Lock()
-		defer mu.Unlock()
-		found[m.name] = projects
-		if err != nil {
-			wrong = append(wrong, err)
-		}
-	})
-	out := []control.Project{}
-	for _, name := range slices.Sorted(maps.Keys(found)) {
-		out = append(out, found[name]...)
-	}
-	if len(wrong) == len(found) && len(wrong) > 0 {
-		return out, wrong[0]
-	}
-	return out, nil
-}
-
-func (m member) projects(ctx context.Context, r plan.Rules, probes *Probes) ([]control.Project, error) {
-	ctx, cancel := context.WithTimeout(ctx, askFor)
-	defer cancel()
-	m.asks.Lock()
-	defer m.asks.Unlock()
-	if time.Since(m.last.listed) >= listEvery {
-		var there []protocol.ProjectView
-		m.last.unlisted = m.agent.Read(ctx, protocol.PathProjects, &there)
-		m.last.listed = time.Now()
-		if m.last.unlisted == nil {
-			m.last.projects = slices.DeleteFunc(there, func(p protocol.ProjectView) bool { return task.CheckHandle(p.Name) != nil })
-		}
-	}
-	var err error
-	if text := trouble(m.last.unlisted); text != "" {
-		err = errors.New(text)
-	}
-	out, seen, members := []control.Project{}, map[string]bool{}, m.agent.Status().Members
-	view := func(name string) control.Project {
-		return control.Project{Name: control.Full(name, m.name), Allowed: r.Allows(name), Native: r.AllowsNative(name), Weight: r.Weights[name], Part: r.Part(name), Partner: m.lent}
-	}
-	for _, p := range m.last.projects {
-		seen[p.Name] = true
-		v := view(p.Name)
-		v.Known, v.Class, v.Credit = true, p.Class.String(), p.Credit
-		if !m.lent {
-			v.Request = probes.request(&p)
-		}
-		v.About, v.Page = quantity.Clip(quantity.Printable(p.Description), maxAbout), pageOf(members, "/projects/"+p.Name)
-		v.ProjectProfile = p.Profile.Sanitized()
-		out = append(out, v)
-	}
-	for _, name := range slices.Concat(r.Allow, r.Native) {
-		if !seen[name] {
-			seen[name] = true
-			v := view(name)
-			if err != nil {
-				v.About = "Cannot check right now whether the cluster has this project: " + err.Error() + "."
-			}
-			out = append(out, v)
-		}
-	}
-	return out, err
-}
-
-// listed returns the projects of each cluster of which every one is allowed and one is to be denied.
-func (c *Client) listed(ctx context.Context, deny []string) (map[task.ClusterID][]string, error) {
-	rules, each := c.Current(), map[task.ClusterID][]string{}
-	for _, said := range deny {
-		project, of, _ := strings.Cut(control.Qualify(&rules, said), "@")
-		for _, m := range c.members() {
-			r := rules.Of(m.id)
-			if m.name != of || project == control.All || !r.AllowAll || m.agent == nil || each[m.id] != nil {
-				continue
-			}
-			m.asks.Lock()
-			m.last.listed = time.Time{} // else a new project would be denied with it, or not be found
-			m.asks.Unlock()
-			projects, err := m.projects(ctx, r, nil)
-			if err != nil {
-				return nil, fmt.Errorf("all projects are allowed, and the cluster's project list is unavailable: %w. To deny all of them: sheaf client deny %s", err, control.Full(control.All, of))
-			}
-			each[m.id] = []string{}
-			for _, p := range projects {
-				name, _, _ := strings.Cut(p.Name, "@")
-				each[m.id] = append(each[m.id], name)
-			}
-		}
-	}
-	return each, nil
-}
-
-const maxAbout = 1000 // how much of what a project says of itself is shown, in bytes
-
+// Energy returns the diary's days, the newest first.
 func (c *Client) Energy() []diary.Day {
-	c.each(func(m member) { m.noteCredit(c.Diary) })
+	for _, m := range c.members() {
+		m.noteTotals(c.Diary)
+	}
 	return append([]diary.Day{}, c.Diary.Days()...)
 }

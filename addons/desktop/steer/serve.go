@@ -44,7 +44,7 @@ func (c *Client) Serve(ctx context.Context, notify bool, extra ...func(context.C
 	if notify {
 		extra = append(extra, notices.run)
 	}
-	for _, f := range append(extra, c.Tally, c.watchRules, c.keepDiary, c.keepAwake) {
+	for _, f := range append(extra, c.followJobs, c.watchRules, c.keepDiary, c.keepAwake) {
 		background.Go(func() { f(ctx) })
 	}
 	background.Go(func() { machine.FollowSleep(ctx, c) })

@@ -28,7 +28,7 @@ func (c *Client) openOrWait() error {
 	if err := errors.Join(c.Config.Validate(), c.lock()); err != nil {
 		return errors.Join(err, c.release())
 	}
-	stored, err := storedState(c.Config.Dir)
+	stored, err := StoredState(c.Config.Dir)
 	if err != nil {
 		return errors.Join(err, c.release())
 	}
@@ -121,8 +121,8 @@ func withJournal(dir string, use func(*journal.Journal) error) error {
 	return errors.Join(use(j), j.Close())
 }
 
-// storedState reads a journal without creating it.
-func storedState(dir string) (stored journal.State, err error) {
+// StoredState reads a journal without creating it.
+func StoredState(dir string) (stored journal.State, err error) {
 	if fsutil.Exists(journalFile(dir)) {
 		err = withJournal(dir, func(j *journal.Journal) error {
 			stored, err = j.State()

@@ -252,6 +252,7 @@ func (v *visit) close() error {
 	v.c.at.Lock()
 	n, sum := v.agent.Status().Counts, &v.c.lending.counts
 	sum.Computed, sum.Failed, sum.Acknowledged = sum.Computed+n.Computed, sum.Failed+n.Failed, sum.Acknowledged+n.Acknowledged
+	v.p.kept = v.agent.Kept()
 	v.p.agent, v.p.part, v.p.owed = nil, nil, v.part.Owed()
 	v.c.at.Unlock()
 	v.part.Leave()
@@ -337,8 +338,7 @@ func (v *visit) listProjects(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, directory.Patience)
 	defer cancel()
-	var projects []protocol.ProjectView
-	err := v.agent.Read(ctx, protocol.PathProjects, &projects)
+	projects, err := ReadProjects(ctx, v.agent.Read, nil)
 	if err != nil {
 		return // the next step tries again
 	}

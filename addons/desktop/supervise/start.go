@@ -157,23 +157,24 @@ func Alive(ctx context.Context, dir string) bool {
 	return !errors.Is(Ping(ctx, dir), control.ErrNotRunning) || Active(dir) && Failure(dir) == nil
 }
 
-// Starting lets Stop find a client that has no lock yet, by standing in for its supervisor. Stop cancels the returned
-// context. The client calls started once it has its lock or has failed, and exits if it was stopped. Later calls of
-// started give the same answer.
-func Starting(ctx context.Context, dir string) (_ context.Context, started func() (stopped bool)) {
+// StandIn lets Stop and Start find a client that does not hold its lock, because it is starting or testing an update.
+// It takes the place of a supervisor, unless there is one. Stop cancels the returned context. done ends the stand-in,
+// and reports whether the client should exit; later calls give the same answer.
+func StandIn(ctx context.Context, dir string) (_ context.Context, done func() (stopped bool)) {
+	cancelled := func() bool { return ctx.Err() != nil }
 	if Active(dir) {
-		return ctx, func() bool { return false }
+		return ctx, cancelled
 	}
 	discard(dir, failureName)
 	s, err := Client{Dir: dir}.Claim(ctx)
 	if err != nil { // the client's own lock decides whether it can run
-		return ctx, func() bool { return false }
+		return ctx, cancelled
 	}
-	ctx, stop := s.untilDismissed(ctx)
-	return ctx, sync.OnceValue(func() bool {
+	standing, stop := s.untilDismissed(ctx)
+	return standing, sync.OnceValue(func() bool {
 		defer s.release()
 		stop()
-		return s.dismissed()
+		return cancelled() || s.dismissed()
 	})
 }
 

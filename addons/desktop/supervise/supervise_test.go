@@ -128,14 +128,14 @@ func TestStopFindsAClientThatWasJustLaunched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, stopped := t.TempDir(), make(chan bool, 1)
 		time.AfterFunc(launchTime/2, func() {
-			ctx, started := Starting(t.Context(), dir)
+			ctx, started := StandIn(t.Context(), dir)
 			<-ctx.Done()
 			stopped <- started()
 		})
 		if found, err := Stop(t.Context(), dir); !found || err != nil || !<-stopped {
 			t.Fatalf("found: %t, error: %v, or the client would keep running", found, err)
 		}
-		_, started := Starting(t.Context(), dir)
+		_, started := StandIn(t.Context(), dir)
 		if started() || Active(dir) {
 			t.Error("the next client would stop too, or kept the lock")
 		}

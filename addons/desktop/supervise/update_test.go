@@ -10,16 +10,19 @@ import (
 func TestStopFindsAClientBetweenTrials(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	in, stopped := NewStandIn(t.Context(), dir), make(chan bool, 1)
-	go func() { stopped <- in.Do(t.Context(), func(ctx context.Context) { <-ctx.Done() }) }()
+	trial, done := StandIn(t.Context(), dir)
+	stopped := make(chan bool, 1)
+	context.AfterFunc(trial, func() { stopped <- done() })
 	found, err := Stop(t.Context(), dir)
 	if !found || err != nil || !<-stopped {
 		t.Fatalf("found: %t, error: %v, or the client would restart", found, err)
 	}
-	if NewStandIn(t.Context(), dir).Do(t.Context(), func(context.Context) {}) || Active(dir) {
+	_, done = StandIn(t.Context(), dir)
+	if done() || Active(dir) {
 		t.Error("an undisturbed update would not restart the client, or kept the lock")
 	}
-	if !NewStandIn(t.Context(), dir).Do(t.Context(), func(context.Context) { _ = mark(dir, stopName) }) {
+	_, done = StandIn(t.Context(), dir)
+	if mark(dir, stopName) != nil || !done() {
 		t.Error("a request at the end of the last trial was missed")
 	}
 }

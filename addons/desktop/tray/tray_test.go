@@ -57,7 +57,7 @@ func TestViews(t *testing.T) {
 		{control.Status{Busy: true, Rules: control.Rules{Paused: true}}, Paused, "Sheaf is paused\nRight-click to resume."},
 	} {
 		if v := viewOf(&c.status); v.State != c.state || v.Tooltip() != c.tooltip {
-			t.Errorf("got state %d with %q, want %d with %q", v.State, v.Tooltip(), c.state, c.tooltip)
+			t.Errorf("got state %s with %q, want %s with %q", v.State, v.Tooltip(), c.state, c.tooltip)
 		}
 	}
 	long := viewOf(&control.Status{Text: strings.Repeat("🌾 ", 200)}).Tooltip()
@@ -71,10 +71,10 @@ func TestViews(t *testing.T) {
 
 func TestIconsAreCompleteAndDistinct(t *testing.T) {
 	seen := map[string]bool{}
-	for s := range Failed + 1 {
+	for _, s := range []State{Waiting, Computing, Paused, Failed} {
 		ico := Icon(s)
 		if end := binary.LittleEndian.Uint32(ico[14:]) + binary.LittleEndian.Uint32(ico[18:]); int(end) != len(ico) || seen[string(ico)] {
-			t.Errorf("icon %d has %d of %d bytes, or is a duplicate", s, len(ico), end)
+			t.Errorf("icon %s has %d of %d bytes, or is a duplicate", s, len(ico), end)
 		}
 		seen[string(ico)] = true
 	}

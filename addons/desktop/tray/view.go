@@ -2,6 +2,7 @@ package tray
 
 import (
 	"context"
+	"embed"
 	"strings"
 	"time"
 	"unicode"
@@ -12,15 +13,26 @@ import (
 )
 
 // State selects the icon.
-type State int
+type State string
 
 // The states of a client.
 const (
-	Waiting State = iota
-	Computing
-	Paused
-	Failed
+	Waiting   State = "waiting"
+	Computing State = "computing"
+	Paused    State = "paused"
+	Failed    State = "failed"
 )
+
+// The icons have 32 × 32 pixels, and differ in shape or brightness, not only in hue.
+//
+//go:embed icons
+var icons embed.FS
+
+// Icon returns a state's icon as a .ico file.
+func Icon(s State) []byte {
+	ico, _ := icons.ReadFile("icons/" + string(s) + ".ico") // a test checks that each state has one
+	return ico
+}
 
 // View is what the icon and its menu show.
 type View struct {

@@ -65,8 +65,9 @@ func run(ctx context.Context, c supervise.Client, self string) error {
 // resumeIfStillSignedIn restarts the client after a minute, unless its owner stops it first. If this process is still
 // alive by then, the sign-out was cancelled.
 func resumeIfStillSignedIn(ctx context.Context, c supervise.Client) error {
-	stopped := supervise.NewStandIn(ctx, c.Dir).Do(ctx, func(ctx context.Context) { pace.Sleep(ctx, time.Minute) })
-	if stopped {
+	ctx, done := supervise.StandIn(ctx, c.Dir)
+	pace.Sleep(ctx, time.Minute)
+	if done() {
 		return nil
 	}
 	return c.Launch()

@@ -12,11 +12,9 @@ import (
 
 // The names under which companions are installed.
 const (
-	PythonRuntime  = "python.wasm"
-	PythonLicenses = "python-licenses.txt"
-	Licenses       = "sheaf-licenses.txt"
-	GPUHelper      = "sheaf-gpu"
-	Tray           = supervise.TrayProgram
+	Licenses  = "sheaf-licenses.txt"
+	GPUHelper = "sheaf-gpu"
+	Tray      = supervise.TrayProgram
 )
 
 // Companion is a file that is installed with the program, and updated with it. Its Platform is empty if it works everywhere.
@@ -31,11 +29,11 @@ type part struct {
 	file File
 }
 
-// companions returns the companions that this installation has. An update adds none: a volunteer needs no Python.
+// companions returns the companions that this installation has. An update adds none.
 func (p Program) companions() (installed []Program) {
 	dir := filepath.Dir(p.path)
 	for _, dir := range []string{dir, filepath.Join(dir, "..", "share", "sheaf")} {
-		for _, name := range []string{PythonRuntime, PythonLicenses, Licenses, GPUHelper, Tray} {
+		for _, name := range []string{Licenses, GPUHelper, Tray} {
 			path := filepath.Join(dir, name)
 			if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() { // a link leads to another installation
 				installed = append(installed, Program{path})

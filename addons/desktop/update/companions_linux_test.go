@@ -13,8 +13,8 @@ import (
 func TestCompanionsAreReplacedTogetherOrNotAtAll(t *testing.T) {
 	t.Parallel()
 	const helper = "#!/bin/sh\necho 'sheaf-gpu: usage' >&2; exit 1\n"
-	old := map[string]string{update.PythonRuntime: "5050", update.GPUHelper: helper}
-	next := map[string]string{update.PythonRuntime: "5050 ", update.GPUHelper: helper + "# new"}
+	old := map[string]string{update.Licenses: "old", update.GPUHelper: helper}
+	next := map[string]string{update.Licenses: "newer", update.GPUHelper: helper + "# new"}
 	good := program(t, "1.1.0", "good")
 	r := serve(t, "1.1.0", good)
 	u := machine(t, r)
@@ -25,11 +25,10 @@ func TestCompanionsAreReplacedTogetherOrNotAtAll(t *testing.T) {
 		}
 	}
 	for _, k := range []struct{ file, signed, served, says string }{
-		{update.PythonRuntime, "5050 ", "50", "python.wasm: size mismatch: the manifest lists 5 bytes"},
-		{update.PythonRuntime, "50", "50", "its python.wasm does not work"},
-		{update.PythonRuntime, "50", "50", "will not be retried"},
+		{update.Licenses, "newer", "ne", "sheaf-licenses.txt: size mismatch: the manifest lists 5 bytes"},
 		{update.GPUHelper, "junk", "junk", "its sheaf-gpu does not work"},
-		{update.Licenses, "not installed here", "", ""},
+		{update.GPUHelper, "junk", "junk", "will not be retried"},
+		{update.Tray, "not installed here", "", ""},
 	} {
 		for name, text := range next {
 			r.files[name] = []byte(text)
@@ -44,7 +43,7 @@ func TestCompanionsAreReplacedTogetherOrNotAtAll(t *testing.T) {
 		want := next
 		if err != nil {
 			want = old
-			onlyIn(t, u.Program.Path(), ".sheaf.lock", "python.wasm", "sheaf", "sheaf-gpu")
+			onlyIn(t, u.Program.Path(), ".sheaf.lock", "sheaf", "sheaf-gpu", "sheaf-licenses.txt")
 		}
 		for name, text := range want {
 			if got, err := os.ReadFile(filepath.Join(dir, name)); string(got) != text {

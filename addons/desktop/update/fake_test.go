@@ -230,7 +230,7 @@ func (r *release) offer(t *testing.T, version string, b []byte) {
 		{Platform: "plan9/mips", Name: "sheaf-there", Size: 7, SHA256: task.Digest{1}},
 	}}
 	r.files["sheaf-here"] = b
-	for _, name := range []string{update.PythonRuntime, update.GPUHelper, update.Licenses, update.Tray} {
+	for _, name := range []string{update.GPUHelper, update.Licenses, update.Tray} {
 		if b, ok := r.files[name]; ok {
 			m.Companions = append(m.Companions, update.Companion{InstalledAs: name, File: update.File{Name: name, Size: int64(len(b)), SHA256: task.Sum(b)}})
 		}

@@ -54,7 +54,7 @@ func TestManifests(t *testing.T) {
 		"a short digest":      {`"01`, `"1`, "damaged"},
 		"a strange platform":  {`linux/amd64`, `linux`, "invalid platform"},
 		"no version":          {`"0.2.0"`, `"new"`, "is not a version"},
-		"something behind it": {"\n}\n", "\n}\n{}", "trailing data"},
+		"something behind it": {"\n}\n", "\n}\n{}", "after top-level value"},
 	} {
 		got, err := update.ParseManifest([]byte(strings.Replace(golden, c.old, c.put, 1)))
 		if c.want == "" && (err != nil || len(got.Files) != 1) || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {

@@ -2,14 +2,18 @@ package update
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/platform"
 )
 
@@ -20,7 +24,7 @@ type Task struct {
 	Stdout string
 }
 
-// probeTimeout bounds a task, which includes compiling Python on a slow machine.
+// probeTimeout bounds the test task on a slow, busy machine.
 const probeTimeout = 8 * time.Minute
 
 var errSlow = errors.New("it did not finish in time; try again when this machine is less busy")
@@ -49,13 +53,8 @@ func (u *Updater) probe(ctx context.Context, parts []part, version Version, path
 	}
 	for _, p := range parts {
 		switch p.name() {
-		case PythonRuntime:
-			err = runTask(ctx, program, dir, path(p.Program), []string{"-c", "print(sum(range(101)))"}, "5050")
-			if errors.Is(err, errSlow) { // a damaged runtime fails at once
-				err = nil
-			}
 		case Tray:
-			err = checkTray(ctx, path(p.Program))
+			_, _, err = run(ctx, patience, "", path(p.Program), "--check")
 		case GPUHelper:
 			if startHelper(ctx, p.path) == nil { // otherwise this system cannot load any version of it
 				err = startHelper(ctx, path(p.Program))
@@ -68,43 +67,55 @@ func (u *Updater) probe(ctx context.Context, parts []part, version Version, path
 	return nil
 }
 
+// run runs a program, and returns its output and the end of its standard error. dir is its working directory and its
+// cache; if dir is empty, it has the usual ones. A program that exceeds the limit fails with errSlow.
+func run(ctx context.Context, limit time.Duration, dir, program string, args ...string) (stdout, stderr []byte, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errSlow)
+	defer cancel()
+	for {
+		var out bytes.Buffer
+		var complaint lastWords
+		cmd := exec.CommandContext(ctx, program, args...)
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), "XDG_CACHE_HOME="+dir)
+		cmd.Stdout, cmd.Stderr = &out, &complaint
+		cmd.WaitDelay = time.Second
+		err := platform.RunTethered(cmd)
+		if errors.Is(err, syscall.ETXTBSY) && pace.Sleep(ctx, 20*time.Millisecond) {
+			continue // a process that was just started has the new file open for a moment
+		}
+		if err != nil {
+			err = cmp.Or(context.Cause(ctx), fmt.Errorf("%w; %s", err, &complaint))
+		}
+		return bytes.TrimSpace(out.Bytes()), complaint.end, err
+	}
+}
+
+// VersionOf asks a program for its version. A program that is truncated, or made for another system, cannot answer.
+func VersionOf(ctx context.Context, path string) (Version, error) {
+	var said struct{ Version Version }
+	out, _, err := run(ctx, patience, "", path, "version", "--json")
+	err = cmp.Or(err, json.Unmarshal(out, &said))
+	if err != nil {
+		return Version{}, fmt.Errorf("%s does not run here: %w", path, err)
+	}
+	return said.Version, nil
+}
+
 // runTask has a program run a module in its sandbox, and checks the output.
 func runTask(ctx context.Context, program, dir, module string, args []string, want string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, probeTimeout, errSlow)
-	defer cancel()
-	var stdout, stderr lastWords
-	cmd := exec.CommandContext(ctx, program, append([]string{"task", "run", module, "--"}, args...)...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "XDG_CACHE_HOME="+dir)
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &stdout, &stderr, time.Second
-	err := platform.RunTethered(cmd)
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return context.Cause(ctx)
-	case err != nil:
-		return fmt.Errorf("%w; %s", err, &stderr)
-	}
-	if got := bytes.TrimSpace(stdout.end); string(got) != want {
+	got, _, err := run(ctx, probeTimeout, dir, program, append([]string{"task", "run", module, "--"}, args...)...)
+	if err == nil && string(got) != want {
 		return fmt.Errorf("the result is %.100q instead of %q", got, want)
 	}
-	return nil
+	return err
 }
 
 // startHelper checks that sheaf-gpu starts. Without arguments it loads no driver, and complains under its own name.
 func startHelper(ctx context.Context, path string) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	var stderr lastWords
-	cmd := exec.CommandContext(ctx, path)
-	cmd.Stderr, cmd.WaitDelay = &stderr, time.Second
-	if err := platform.RunTethered(cmd); err != nil && !bytes.HasPrefix(stderr.end, []byte(GPUHelper+": ")) {
-		return fmt.Errorf("%w; %s", err, &stderr)
+	_, complaint, err := run(ctx, patience, "", path)
+	if !bytes.HasPrefix(complaint, []byte(GPUHelper+": ")) {
+		return err
 	}
 	return nil
-}
-
-// checkTray checks that the tray program starts.
-func checkTray(ctx context.Context, path string) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	return exec.CommandContext(ctx, path, "--check").Run()
 }

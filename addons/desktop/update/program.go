@@ -3,7 +3,6 @@ package update
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -84,32 +83,6 @@ func (p Program) byHand(r *Release) string {
 	}
 	file := fmt.Sprintf("sheaf_%s_%s.deb", r.Version, runtime.GOARCH)
 	return fmt.Sprintf("sudo apt install ./%s, with the file from %s", file, r.source.base.JoinPath(file).Redacted())
-}
-
-// VersionOf has a program say its version, which nothing does that was cut short or made for another system.
-func VersionOf(ctx context.Context, path string) (Version, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	var out []byte
-	var err error
-	for range 50 {
-		cmd := exec.CommandContext(ctx, path, "version", "--json")
-		cmd.WaitDelay = time.Second
-		if out, err = cmd.Output(); !errors.Is(err, syscall.ETXTBSY) {
-			break
-		}
-		time.Sleep(20 * time.Millisecond) // a process that was just started has the new file open, for a moment
-	}
-	var said struct {
-		Version Version `json:"version"`
-	}
-	if err == nil {
-		err = json.Unmarshal(out, &said)
-	}
-	if err != nil {
-		return Version{}, fmt.Errorf("%s does not run here: %w", path, err)
-	}
-	return said.Version, nil
 }
 
 func (p Program) replace() error {

@@ -1,7 +1,6 @@
 package update
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
+	"github.com/sheafgrid/sheaf/internal/pace/stall"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -75,12 +75,8 @@ func ParseManifest(b []byte) (m Manifest, err error) {
 	if len(b) > maxManifest {
 		return m, fmt.Errorf("the manifest exceeds %d bytes", maxManifest)
 	}
-	d := json.NewDecoder(bytes.NewReader(b))
-	if err := d.Decode(&m); err != nil {
+	if err := json.Unmarshal(b, &m); err != nil {
 		return Manifest{}, fmt.Errorf("the manifest is damaged: %w", err)
-	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return Manifest{}, errors.New("the manifest is damaged: unexpected trailing data")
 	}
 	if err := m.Validate(); err != nil {
 		return Manifest{}, err
@@ -262,43 +258,26 @@ func (s *Source) Program(ctx context.Context, f File, path string) error {
 	return err
 }
 
-func (s *Source) get(ctx context.Context, name string, read func(io.Reader) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stalled := time.AfterFunc(patience, func() { cancel(fmt.Errorf("no data received for %s", patience)) })
-	defer stalled.Stop()
+func (s *Source) get(ctx context.Context, name string, read func(io.Reader) error) (err error) {
+	ctx, watchdog, stop := stall.Watch(ctx, patience)
+	defer stop()
 	address := s.base.JoinPath(name)
-	err := func() error {
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, address.String(), nil)
+	defer func() {
 		if err != nil {
-			return err
+			err = fmt.Errorf("fetching %s: %w", address.Redacted(), remote.WithoutURL(cmp.Or(context.Cause(ctx), err)))
 		}
-		answer, err := s.client.Do(request)
-		if err != nil {
-			return err
-		}
-		defer answer.Body.Close()
-		if answer.StatusCode != http.StatusOK {
-			return fmt.Errorf("the server returned %s", answer.Status)
-		}
-		return read(alive{answer.Body, stalled})
 	}()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address.String(), nil)
 	if err != nil {
-		return fmt.Errorf("fetching %s: %w", address.Redacted(), remote.WithoutURL(cmp.Or(context.Cause(ctx), err)))
+		return err
 	}
-	return nil
-}
-
-type alive struct {
-	io.Reader
-	timer *time.Timer
-}
-
-// Read reads.
-func (a alive) Read(b []byte) (int, error) {
-	n, err := a.Reader.Read(b)
-	if n > 0 {
-		a.timer.Reset(patience)
+	answer, err := s.client.Do(request)
+	if err != nil {
+		return err
 	}
-	return n, err
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		return fmt.Errorf("the server returned %s", answer.Status)
+	}
+	return read(watchdog.Reader(answer.Body))
 }

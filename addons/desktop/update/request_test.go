@@ -1,7 +1,6 @@
 package update_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -16,7 +15,8 @@ func TestRequestEndsWhenTheClientStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const trial = time.Minute // the client does not answer meanwhile
 		dir, began := t.TempDir(), time.Now()
-		go supervise.NewStandIn(t.Context(), dir).Do(t.Context(), func(context.Context) { time.Sleep(trial) })
+		_, done := supervise.StandIn(t.Context(), dir)
+		time.AfterFunc(trial, func() { done() })
 		_, err := update.Request(t.Context(), dir, update.Wishes{})
 		if took := time.Since(began); !strings.Contains(fmt.Sprint(err), "the client stopped") || took < trial || took > trial+15*time.Second {
 			t.Errorf("after %s: %v", took, err)

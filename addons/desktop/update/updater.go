@@ -5,7 +5,7 @@
 // now, which is known to work, is the judge of the new one, in this order:
 //
 //  1. The manifest has a good signature, and is of a newer version.
-//  2. The new program and its companions, such as python.wasm, are downloaded beside the old files, with the right
+//  2. The new program and its companions, such as sheaf-gpu, are downloaded beside the old files, with the right
 //     digests. The program says its version, and computes a task whose result is known.
 //  3. When no task loses work by it, the old client gives its data folder free, and starts the
 //     new program as the client that it will be. Twice it must answer its owner within a minute,
@@ -24,10 +24,8 @@ package update
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"math/rand/v2"
 	"path/filepath"
@@ -35,7 +33,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/addons/desktop/jsonfile"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -227,7 +225,7 @@ func (u *Updater) note(change func(*Record)) error {
 		return err
 	}
 	change(&r)
-	return save(u.Dir, recordName, r)
+	return jsonfile.Write(filepath.Join(u.Dir, recordName), r)
 }
 
 func (u *Updater) sweep() {
@@ -359,31 +357,12 @@ func (w *Wishes) Validate() error {
 }
 
 // Save keeps them.
-func (w *Wishes) Save(dir string) error { return save(dir, wishesName, w) }
+func (w *Wishes) Save(dir string) error { return jsonfile.Write(filepath.Join(dir, wishesName), w) }
 
 // LoadRecord reads what became of updates.
 func LoadRecord(dir string) (Record, error) { return load[Record](dir, recordName) }
 
 func load[T any](dir, name string) (v T, err error) {
-	path := filepath.Join(dir, name)
-	b, err := fsutil.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return v, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(b, &v)
-	}
-	if err != nil {
-		return v, fmt.Errorf("%s cannot be read (%w); fix it, or delete it and configure updates again", path, err)
-	}
-	return v, nil
-}
-
-func save(dir, name string, v any) error {
-	b, err := json.MarshalIndent(v, "", "  ")
-	if err != nil {
-		return err
-	}
-	// There is no secret in it, and an administrator may write it for the client's own user.
-	return fsutil.WriteFileAtomic(filepath.Join(dir, name), append(b, '\n'), 0o644)
+	_, err = jsonfile.Read(filepath.Join(dir, name), &v, "fix it, or delete it and configure updates again")
+	return v, err
 }
