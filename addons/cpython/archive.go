@@ -15,11 +15,9 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
-
-// ArchiveName is the input in which the runtime looks for packages.
-const ArchiveName = "packages.zip"
 
 // maxEntries is what a zip file holds without the extensions that Python 3.11 cannot import from.
 const maxEntries = 1<<16 - 2
@@ -56,7 +54,7 @@ func (t Tools) Pack(ctx context.Context, runtime []byte, dir string, packages []
 			return Archive{}, fmt.Errorf("compiling %s: %w", s.Name, err)
 		}
 		for _, f := range compiled.File {
-			if other := entries[f.Name]; other != nil && other.CRC32 != f.CRC32 && IsScript(f.Name) {
+			if other := entries[f.Name]; other != nil && other.CRC32 != f.CRC32 && software.IsScript(f.Name) {
 				return Archive{}, fmt.Errorf("%s and another package both contain the file %s; remove one of the packages", s.Name, f.Name)
 			}
 			entries[f.Name] = f

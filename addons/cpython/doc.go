@@ -7,9 +7,8 @@
 //
 // # What it needs from the core
 //
-// This package needs only files and digests. Callers reach it through publisher/cpython, which declares the types of
-// the released Go API. Package download reads a cluster's runtimes with a publisher's account, and package sandboxed
-// runs them with a sandbox.Runner.
+// This package needs only files, digests and the types in publisher/software. Package download reads a cluster's runtimes
+// with a publisher's account, and package sandboxed runs them with a sandbox.Runner.
 //
 // # How it is tested
 //

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -33,12 +34,10 @@ type Facts struct {
 	Paths     Paths
 	Variables []Variable
 	Literals  []string // the strings of the code that tasks can reach, with control characters escaped
-	Commands  []string // templates, as in Paths, of the command lines that it gives to subprocess, os.system and the like
 	Models    []string // that it loads from the Hugging Face Hub; "" stands for those whose names are known only at run time
 	Names     string   // all names in the code, in lower case
 
 	Native        bool // it may need more than its imports show, or compute differently in WebAssembly
-	Foreign       bool // it runs other programs or machine code, which is impossible in WebAssembly
 	UsesParent    bool // it seems to name a directory above its own, or above the current one
 	ChangesPath   bool // it may change where Python looks for modules
 	UsesPath      bool // it mentions sys.path
@@ -46,7 +45,7 @@ type Facts struct {
 	ReliesOnSteps bool // it defines a steps() generator, and leaves calling it to the runtime
 
 	Warnings struct{ Native, WebAssembly []string }
-	Hazards  map[string]Place // the first place for each of the kinds in package pins, and for "budget", a loop that runs for a given time
+	Hazards  map[string]Place // the first place for each of the kinds in package pins, for "budget", a loop that runs for a given time, and for "date", a use of today's date
 }
 
 // Import is a script's use of a top-level module that is not among its own files.
@@ -103,10 +102,13 @@ const ScriptDir = "\x01"
 // One that ends with /** stands for a whole tree.
 type Paths struct {
 	Read, Written []string
+	Optional      []string            // those of Read that the script can do without
+	Globbed       []string            // those of Read that find nothing, instead of failing, if their directory is missing
 	Unprepared    []string            // those of Written whose directories the script does not make
 	Created       []string            // directories that it makes
 	Searched      []string            // directories that it adds to sys.path
 	Loose         map[string]string   // strings whose use is unknown, with the names around them
+	Given         []string            // strings that it passes to its own functions
 	Defaults      map[string][]string // the default values of options and of functions' parameters, by their names
 
 	// The variables that hold a path, or the start of one, such as an option's Dest, or argv1.
@@ -209,7 +211,7 @@ func (t Tools) readInSandbox(ctx context.Context, archive []byte) ([]byte, error
 	if t.Run == nil {
 		return nil, errors.New("no sandbox was given")
 	}
-	t.Stack = Numpy
+	t.Stack = software.Numpy
 	path, err := t.Runtime(ctx)
 	if err != nil {
 		return nil, err

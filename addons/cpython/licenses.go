@@ -2,39 +2,27 @@ package cpython
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
-// LicenseFiles returns the names of the notices that belong beside the stack's runtime, in the order of
-// protocol.PythonLicenseApps.
-func (s Stack) LicenseFiles() []string {
-	if s == Numpy {
-		return []string{"python-licenses.txt"}
-	}
-	return append(Numpy.LicenseFiles(), "python-science-licenses.txt")
-}
+// LargeLicenses names the notices that belong beside the large runtimes. Those of python.wasm are in the program.
+const LargeLicenses = "python-science-licenses.txt"
 
-// Licenses returns the notices of all runtimes on this machine.
+// Licenses returns the notices of the large runtimes, if they are on this machine.
 func (t Tools) Licenses() string {
-	var texts []string
-	for stack := range Science + 1 {
-		runtime := t.Find(stack)
-		if runtime == "" {
-			continue
-		}
-		for _, name := range stack.LicenseFiles() {
-			text, _ := os.ReadFile(filepath.Join(filepath.Dir(runtime), name)) // a runtime may have come without
-			if !slices.Contains(texts, string(text)) {
-				texts = append(texts, string(text))
-			}
-		}
+	runtime := cmp.Or(t.Find(software.Data), t.Find(software.Science))
+	if runtime == "" {
+		return ""
 	}
-	return strings.Join(texts, "")
+	text, _ := os.ReadFile(filepath.Join(filepath.Dir(runtime), LargeLicenses)) // a runtime may have come without
+	return string(text)
 }
 
 // licensesPrefix is a program that does nothing, up to the size of its last section.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 func TestLicensesTravelAsAProgram(t *testing.T) {
@@ -27,10 +28,10 @@ func TestLicensesTravelAsAProgram(t *testing.T) {
 
 func TestInstallAdviceNamesWhatIsMissing(t *testing.T) {
 	t.Setenv("PATH", "")
-	for installed, want := range map[Stack]string{
-		Numpy: "python-data.wasm and python-science.wasm are", Data: "python-science.wasm is", Science: "",
+	for installed, want := range map[software.Stack]string{
+		software.Numpy: "python-data.wasm and python-science.wasm are", software.Data: "python-science.wasm is", software.Science: "",
 	} {
-		got, _, _ := strings.Cut(install(t, installed).InstallAdvice(Data), " not on this machine")
+		got, _, _ := strings.Cut(install(t, installed).InstallAdvice(software.Data), " not on this machine")
 		if got != want {
 			t.Errorf("with %v: got %q, want %q", installed, got, want)
 		}

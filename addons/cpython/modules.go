@@ -6,12 +6,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // Which files travel with a script must not depend on whether this machine has a Python, and the reader cannot open
@@ -95,7 +95,7 @@ func moduleFiles(dir, module string) (names []string) {
 		if part == "*" && len(names) > 0 {
 			entries, _ := os.ReadDir(filepath.Join(dir, at)) // what Python cannot list, it cannot import
 			for _, e := range entries {
-				if name := path.Join(at, e.Name()); IsScript(name) && isFile(filepath.Join(dir, name)) {
+				if name := path.Join(at, e.Name()); software.IsScript(name) && isFile(filepath.Join(dir, name)) {
 					names = append(names, name)
 				}
 			}
@@ -109,16 +109,4 @@ func moduleFiles(dir, module string) (names []string) {
 		}
 	}
 	return names
-}
-
-// Find returns the first match of a regular expression in the code of the script and its modules, or "". Only the
-// released API uses it.
-func (s *Script) Find(pattern string) string {
-	compiled := regexp.MustCompile(pattern)
-	for _, name := range slices.Sorted(maps.Keys(s.Files)) {
-		if match := compiled.FindString(code(s.Files[name])); match != "" {
-			return match
-		}
-	}
-	return ""
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/remote/proxy"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // Bounds on one package. The sandbox holds it in memory while it is compiled.
@@ -66,7 +67,7 @@ func (t Tools) sources(ctx context.Context, dir string, packages []string) ([]so
 			named = append(named, local)
 		case isFile(local):
 			return nil, fmt.Errorf("%s is not a package; expected a directory, a .py file, a wheel, or a name such as sympy", name)
-		case wheel || IsScript(name) || strings.ContainsAny(name, `/\`):
+		case wheel || software.IsScript(name) || strings.ContainsAny(name, `/\`):
 			return nil, fmt.Errorf("no such file or directory: %s", local)
 		case name != "numpy": // which is in the runtime
 			named = append(named, name)
@@ -75,7 +76,7 @@ func (t Tools) sources(ctx context.Context, dir string, packages []string) ([]so
 	if len(named) == 0 {
 		return found, nil
 	}
-	provided := t.Stack.builtIn()
+	provided := builtIn(t.Stack)
 	for _, s := range found {
 		for name := range s.Places {
 			provided[strings.ToLower(TopModule(name))] = "" // a public package must not replace it as a dependency
@@ -89,7 +90,7 @@ func (t Tools) sources(ctx context.Context, dir string, packages []string) ([]so
 func SplitPackages(dir string, packages []string) (paths, named []string) {
 	for _, name := range packages {
 		local := packagePath(dir, name)
-		if !strings.HasSuffix(name, ".whl") && (fsutil.Exists(local) || isFile(local+".py") || IsScript(name) || strings.ContainsAny(name, `/\`)) {
+		if !strings.HasSuffix(name, ".whl") && (fsutil.Exists(local) || isFile(local+".py") || software.IsScript(name) || strings.ContainsAny(name, `/\`)) {
 			paths = append(paths, name)
 		} else {
 			named = append(named, name)
@@ -132,7 +133,7 @@ func folderPlaces(dir string) (map[string]string, error) {
 	entries, err := os.ReadDir(dir)
 	places := map[string]string{}
 	for _, e := range entries {
-		if name := e.Name(); name != "setup.py" && name != "tests" && (IsScript(name) || has(name, "__init__.py")) {
+		if name := e.Name(); name != "setup.py" && name != "tests" && (software.IsScript(name) || has(name, "__init__.py")) {
 			places[name] = filepath.Join(dir, name)
 		}
 	}

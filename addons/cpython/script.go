@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -53,7 +54,7 @@ func (t Tools) read(ctx context.Context, file, root, name string, provided []str
 		return nil, errors.New("it is not a text file that Python can read; save it as UTF-8")
 	}
 	s := &Script{Name: name, Files: Files{name: source}}
-	if IsScript(file) {
+	if software.IsScript(file) {
 		err = t.AddModules(ctx, s, []string{root}, provided)
 	}
 	return s, err

@@ -5,69 +5,50 @@ import (
 	"errors"
 	"maps"
 	"slices"
+
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
-
-// Stack is a set of compiled libraries, which has a runtime of its own. Each stack includes those before it.
-type Stack int
-
-// The stacks.
-const (
-	Numpy   Stack = iota
-	Data          // pandas and matplotlib
-	Science       // scipy and scikit-learn
-)
-
-// String returns the stack's name in the API.
-func (s Stack) String() string { return [...]string{"numpy", "data", "science"}[s] }
-
-// File returns the name of the stack's runtime.
-func (s Stack) File() string {
-	if s == Numpy {
-		return RuntimeName
-	}
-	return "python-" + s.String() + ".wasm"
-}
 
 // Library is a package that is built into the large runtimes.
 type Library struct {
 	Name    string // on PyPI, in lower case and with underscores
 	Version string
-	Stack   Stack    // the smallest that has it
-	Modules []string // that only a large runtime can provide; none for pure Python
+	Stack   software.Stack // the smallest that has it
+	Modules []string       // that only a large runtime can provide; none for pure Python
 }
 
 // Libraries must match the pins in deploy/python/science.
 var Libraries = []Library{
-	{"pandas", "3.0.6", Data, []string{"pandas"}},
-	{"matplotlib", "3.10.9", Data, []string{"matplotlib", "mpl_toolkits", "pylab"}},
-	{"pillow", "12.3.0", Data, []string{"PIL"}},
-	{"contourpy", "1.3.3", Data, []string{"contourpy"}},
-	{"kiwisolver", "1.4.9", Data, []string{"kiwisolver"}},
-	{"scipy", "1.17.1", Science, []string{"scipy"}},
-	{"scikit_learn", "1.8.0", Science, []string{"sklearn"}},
-	{"cycler", "0.12.1", Data, nil},
-	{"fonttools", "4.69.1", Data, nil},
-	{"joblib", "1.5.3", Data, nil},
-	{"packaging", "26.4", Data, nil},
-	{"pyparsing", "3.3.4", Data, nil},
-	{"python_dateutil", "2.9.0.post0", Data, nil},
-	{"six", "1.17.0", Data, nil},
-	{"threadpoolctl", "3.6.0", Data, nil},
-	{"tzdata", "2026.6", Data, nil},
+	{"pandas", "3.0.6", software.Data, []string{"pandas"}},
+	{"matplotlib", "3.10.9", software.Data, []string{"matplotlib", "mpl_toolkits", "pylab"}},
+	{"pillow", "12.3.0", software.Data, []string{"PIL"}},
+	{"contourpy", "1.3.3", software.Data, []string{"contourpy"}},
+	{"kiwisolver", "1.4.9", software.Data, []string{"kiwisolver"}},
+	{"scipy", "1.17.1", software.Science, []string{"scipy"}},
+	{"scikit_learn", "1.8.0", software.Science, []string{"sklearn"}},
+	{"cycler", "0.12.1", software.Data, nil},
+	{"fonttools", "4.69.1", software.Data, nil},
+	{"joblib", "1.5.3", software.Data, nil},
+	{"packaging", "26.4", software.Data, nil},
+	{"pyparsing", "3.3.4", software.Data, nil},
+	{"python_dateutil", "2.9.0.post0", software.Data, nil},
+	{"six", "1.17.0", software.Data, nil},
+	{"threadpoolctl", "3.6.0", software.Data, nil},
+	{"tzdata", "2026.6", software.Data, nil},
 }
 
 // StackOf returns the smallest stack that can provide a top-level module or a package.
-func StackOf(name string) Stack {
+func StackOf(name string) software.Stack {
 	for _, l := range Libraries {
 		if slices.Contains(l.Modules, name) || l.Name == name && l.Modules != nil {
 			return l.Stack
 		}
 	}
-	return Numpy
+	return software.Numpy
 }
 
 // builtIn returns the versions of the stack's packages, by their names and by those of their modules.
-func (s Stack) builtIn() map[string]string {
+func builtIn(s software.Stack) map[string]string {
 	versions := map[string]string{"numpy": ""} // any version is accepted
 	for _, l := range Libraries {
 		if l.Stack <= s {
@@ -92,15 +73,15 @@ func (t Tools) For(ctx context.Context, scripts []*Script, dir string, packages 
 		}
 		needed = max(needed, t.neededStack(ctx, script, own))
 	}
-	if needed != Numpy {
-		for _, t.Stack = range slices.Compact([]Stack{max(wanted, needed), Science, needed}) {
+	if needed != software.Numpy {
+		for _, t.Stack = range slices.Compact([]software.Stack{max(wanted, needed), software.Science, needed}) {
 			_, err := t.Runtime(ctx)
-			if !errors.Is(err, ErrNoRuntime) {
+			if !errors.Is(err, software.ErrNoRuntime) {
 				return t, err
 			}
 		}
 	}
-	t.Stack = Numpy
+	t.Stack = software.Numpy
 	return t, nil
 }
 
@@ -108,7 +89,7 @@ func (t Tools) For(ctx context.Context, scripts []*Script, dir string, packages 
 const wantedFile = "_sheaf_wanted.py"
 
 // neededStack returns the smallest stack that has what a script imports without any condition, also through modules.
-func (t Tools) neededStack(ctx context.Context, s *Script, modules Files) (need Stack) {
+func (t Tools) neededStack(ctx context.Context, s *Script, modules Files) (need software.Stack) {
 	if len(modules) > 0 {
 		var roots []string
 		if _, ok := modules[wantedFile]; ok {
@@ -127,8 +108,8 @@ func (t Tools) neededStack(ctx context.Context, s *Script, modules Files) (need 
 }
 
 // stackOfPackages goes by the dependencies that published packages declare.
-func (t Tools) stackOfPackages(ctx context.Context, dir string, packages []string) (need Stack) {
-	t.Stack = Science
+func (t Tools) stackOfPackages(ctx context.Context, dir string, packages []string) (need software.Stack) {
+	t.Stack = software.Science
 	located, _ := t.sources(ctx, dir, packages) // Pack reports errors
 	for _, s := range located {
 		need = max(need, StackOf(s.BuiltIn))
@@ -144,6 +125,6 @@ func (t Tools) ownModules(ctx context.Context, dir string, paths []string) Files
 		files, _ := s.read()
 		maps.Copy(modules, files)
 	}
-	maps.DeleteFunc(modules, func(name string, _ []byte) bool { return !IsScript(name) || TopModule(name) == "sheaf" })
+	maps.DeleteFunc(modules, func(name string, _ []byte) bool { return !software.IsScript(name) || TopModule(name) == "sheaf" })
 	return modules
 }

@@ -9,39 +9,40 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/lab/wine"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
-func install(t *testing.T, stacks ...Stack) Tools {
-	files := map[string]string{RuntimeName: ""}
+func install(t *testing.T, stacks ...software.Stack) Tools {
+	files := map[string]string{software.RuntimeName: ""}
 	for _, s := range stacks {
 		files[s.File()] = ""
 	}
-	t.Setenv("SHEAF_PYTHON", filepath.Join(folder(t, files), RuntimeName))
+	t.Setenv("SHEAF_PYTHON", filepath.Join(folder(t, files), software.RuntimeName))
 	return Tools{Cache: t.TempDir()}
 }
 
 func TestTheSmallestSufficientStackIsChosen(t *testing.T) {
 	wine.Lacks(t, "python3")
-	both := []Stack{Data, Science}
+	both := []software.Stack{software.Data, software.Science}
 	for _, c := range []struct {
 		script    string
 		packages  []string
-		installed []Stack
-		want      Stack
+		installed []software.Stack
+		want      software.Stack
 	}{
-		{"import numpy, six # import pandas", nil, both, Numpy},
-		{"def draw():\n from matplotlib import pyplot", nil, both, Numpy},
-		{"from matplotlib import pyplot", nil, both, Data},
-		{"import pandas\ndef fit():\n import scipy", nil, both, Science},
-		{"import pandas, helper", nil, both, Science},
-		{"import PIL", nil, both, Numpy}, // the script has its own
-		{"", []string{"./src/lib"}, both, Numpy},
-		{"", []string{"./src/" + wantedFile}, both, Science},
-		{"import lib", []string{"./src/lib"}, both, Data},
-		{"def draw():\n import pylab\ndraw()", nil, both, Data},
-		{"import pandas\ndef fit():\n import scipy", nil, []Stack{Data}, Data},
-		{"import pandas", nil, []Stack{Science}, Science},
-		{"import scipy", nil, []Stack{Data}, Numpy},
+		{"import numpy, six # import pandas", nil, both, software.Numpy},
+		{"def draw():\n from matplotlib import pyplot", nil, both, software.Numpy},
+		{"from matplotlib import pyplot", nil, both, software.Data},
+		{"import pandas\ndef fit():\n import scipy", nil, both, software.Science},
+		{"import pandas, helper", nil, both, software.Science},
+		{"import PIL", nil, both, software.Numpy}, // the script has its own
+		{"", []string{"./src/lib"}, both, software.Numpy},
+		{"", []string{"./src/" + wantedFile}, both, software.Science},
+		{"import lib", []string{"./src/lib"}, both, software.Data},
+		{"def draw():\n import pylab\ndraw()", nil, both, software.Data},
+		{"import pandas\ndef fit():\n import scipy", nil, []software.Stack{software.Data}, software.Data},
+		{"import pandas", nil, []software.Stack{software.Science}, software.Science},
+		{"import scipy", nil, []software.Stack{software.Data}, software.Numpy},
 	} {
 		dir := folder(t, map[string]string{
 			"main.py": c.script, "helper.py": "from sklearn import svm", "PIL.py": "\n", "src/lib/__init__.py": "import pandas\nif 0: import scipy",
@@ -63,8 +64,8 @@ func TestNamedLibrariesSelectAStack(t *testing.T) {
 		t.Skip("needs Python with pip")
 	}
 	dir, packages := t.TempDir(), []string{"scikit-learn>=1", "six"}
-	tools, err := install(t, Data, Science).For(t.Context(), nil, dir, packages)
-	if err != nil || tools.Stack != Science {
+	tools, err := install(t, software.Data, software.Science).For(t.Context(), nil, dir, packages)
+	if err != nil || tools.Stack != software.Science {
 		t.Fatalf("got %v, %v", tools.Stack, err)
 	}
 	archive, err := tools.Pack(t.Context(), nil, dir, packages)

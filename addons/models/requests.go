@@ -22,9 +22,6 @@ import (
 	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
-// Runtime is the module that answers requests with a GGUF file. deploy/llama builds it.
-const Runtime = "llama.wasm"
-
 // maxGGUF is what a task's inputs may total, less the room for its requests.
 const maxGGUF = 2<<30 - indexing.MaxLineRange
 

@@ -6,9 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	addon "github.com/sheafgrid/sheaf/addons/cpython"
-	"github.com/sheafgrid/sheaf/addons/models"
-	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
+	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -17,13 +15,13 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
 // PublishCommand is sheaf operator python.
 type PublishCommand struct {
-	File    string `arg:"" optional:"" help:"The runtime. Default: the python.wasm that came with this program, and the large runtimes and llama.wasm if they are installed." placeholder:"FILE"`
+	File    string `arg:"" optional:"" help:"The runtime. Default: this program's python.wasm, and the large runtimes if they are installed." placeholder:"FILE"`
 	Project string `help:"The operator's project that holds the runtime, created if necessary." default:"sheaf-python" placeholder:"NAME"`
 	operate.Flags
 }
@@ -63,7 +61,7 @@ func (c *PublishCommand) Run(a *app) error {
 // publishLarge publishes the large runtimes that are installed. Those in the cache may be another cluster's.
 func (c *PublishCommand) publishLarge(a *app, s *admin.Client) (map[string]*publishedRuntime, error) {
 	all := map[string]*publishedRuntime{}
-	for _, stack := range []cpython.Stack{cpython.Data, cpython.Science} {
+	for _, stack := range []software.Stack{software.Data, software.Science} {
 		file := cpython.Tools{}.Find(stack)
 		if file == "" {
 			a.Say("Skipped %s, which is not installed (docs/use/python-libraries.md).", stack.File())
@@ -75,30 +73,12 @@ func (c *PublishCommand) publishLarge(a *app, s *admin.Client) (map[string]*publ
 		}
 		all[stack.String()] = published
 	}
-	file, err := addon.Tools{}.Locate(a.Context, models.Runtime)
-	if err != nil {
-		a.Say("Skipped %s, which is not installed (docs/use/models.md).", models.Runtime)
-		return all, nil
-	}
-	p, err := publisher.ReadRuntime(file)
-	if err != nil {
-		return nil, cli.ExplainProgram(file, err)
-	}
-	done, err := c.upload(a, s, protocol.LlamaApp, models.Runtime, p, func(v protocol.PythonView) task.Digest { return v.Llama })
-	if err != nil {
-		return nil, fmt.Errorf("publishing %s: %w", models.Runtime, err)
-	}
-	a.Say("Published %s, which answers requests with a language model.", models.Runtime)
-	all["llama"] = &publishedRuntime{Existed: done.Existed, Program: task.Sum(p.Module), Project: c.Project}
 	return all, nil
 }
 
 // publishFile publishes a runtime, or the default one if file is empty.
 func (c *PublishCommand) publishFile(a *app, s *admin.Client, file string) (*publishedRuntime, error) {
-	p, path, err := LoadRuntime(a.Context, cpython.Tools{Cache: cli.ServerFlags{}.Python(a).Cache}, file)
-	if errors.Is(err, cpython.ErrNoRuntime) {
-		return nil, fmt.Errorf("%w. Specify the runtime file from a release, or build it first with: sheaf app python --build", cpython.ErrNoRuntime)
-	}
+	p, path, err := LoadRuntime(a.Context, cpython.Tools{}, file)
 	if err != nil {
 		return nil, err
 	}
@@ -114,53 +94,44 @@ func (c *PublishCommand) publishFile(a *app, s *admin.Client, file string) (*pub
 		return nil, err
 	}
 	digest := task.Sum(p.Module)
-	a.Say("Published %s (%s, %s). Publishers without %s will now download it from the cluster.", name, digest.Short(), quantity.BytesText(len(p.Module)), stack.File())
+	a.Say("Published %s as %s (%s, %s).", name, stack.File(), digest.Short(), quantity.BytesText(len(p.Module)))
 	return &publishedRuntime{Existed: done.Existed, Program: digest, Project: c.Project, Python: name}, nil
 }
 
-// publishLicenses publishes the notices that lie in a runtime's directory.
-func (c *PublishCommand) publishLicenses(a *app, s *admin.Client, stack cpython.Stack, dir string) error {
-	for i, name := range stack.LicenseFiles() {
-		text, err := os.ReadFile(filepath.Join(dir, name))
-		if errors.Is(err, os.ErrNotExist) {
-			a.Warn("%s is not in %s; to publish these licenses with the runtime, copy the file there from a release and repeat this command", name, dir)
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		wrapped := &publisher.Program{Module: cpython.WrapLicenses(text), Meter: wasm.BaseMeter}
-		_, err = s.UploadProgram(a.Context, c.Project, protocol.PythonLicenseApps[i], name, wrapped)
-		if err != nil {
-			return err
-		}
+// publishLicenses publishes the notices that lie beside a large runtime.
+func (c *PublishCommand) publishLicenses(a *app, s *admin.Client, dir string) error {
+	text, err := os.ReadFile(filepath.Join(dir, cpython.LargeLicenses))
+	if errors.Is(err, os.ErrNotExist) {
+		a.Warn("%s is not in %s; to publish these licenses with the runtime, copy the file there from a release and repeat this command", cpython.LargeLicenses, dir)
+		return nil
 	}
-	return nil
+	if err != nil {
+		return err
+	}
+	wrapped := &publisher.Program{Module: cpython.WrapLicenses(text), Meter: wasm.BaseMeter}
+	_, err = s.UploadProgram(a.Context, c.Project, protocol.PythonLicenseApps[1], cpython.LargeLicenses, wrapped)
+	return err
 }
 
-func (c *PublishCommand) publish(a *app, s *admin.Client, p *publisher.Program, stack cpython.Stack, dir string) (*protocol.Done, error) {
+// publish publishes a runtime, and makes sure that it is the one that the cluster offers now.
+func (c *PublishCommand) publish(a *app, s *admin.Client, p *publisher.Program, stack software.Stack, dir string) (*protocol.Done, error) {
 	ctx := a.Context
-	if _, err := account.Get[protocol.PythonView](ctx, s.Account, protocol.PathPython); err != nil {
-		return nil, cli.IfNotFound(err, "update the coordinators first")
-	}
 	if _, err := s.Call(ctx, protocol.PurposeCreateProject, protocol.CreateProject{Name: c.Project, AccountName: s.Name()}); err != nil {
 		return nil, err
 	}
-	if err := c.publishLicenses(a, s, stack, dir); err != nil {
-		return nil, err
+	if stack != software.Numpy {
+		if err := c.publishLicenses(a, s, dir); err != nil {
+			return nil, err
+		}
 	}
-	return c.upload(a, s, protocol.PythonApps[stack], stack.File(), p, func(v protocol.PythonView) task.Digest { return v.Runtimes()[stack] })
-}
-
-// upload publishes a runtime, and makes sure that it is the one that the cluster offers now.
-func (c *PublishCommand) upload(a *app, s *admin.Client, name, file string, p *publisher.Program, offered func(protocol.PythonView) task.Digest) (*protocol.Done, error) {
-	done, err := s.UploadProgram(a.Context, c.Project, name, file, p)
+	done, err := s.UploadProgram(ctx, c.Project, protocol.PythonApps[stack], stack.File(), p)
 	if err != nil || !done.Existed {
 		return done, err
 	}
 	v, err := account.Get[protocol.PythonView](a.Context, s.Account, protocol.PathPython)
-	if err == nil && offered(v) != task.Sum(p.Module) {
-		err = fmt.Errorf("project %s already has this runtime, but the runtime was superseded by %s; to roll back, specify a new project with --project", c.Project, offered(v).Short())
+	offered := v.Runtimes()[stack]
+	if err == nil && offered != task.Sum(p.Module) {
+		err = fmt.Errorf("project %s already has this runtime, but the runtime was superseded by %s; to roll back, specify a new project with --project", c.Project, offered.Short())
 	}
 	return done, err
 }

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/sheafgrid/sheaf"
+	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -20,19 +20,12 @@ type app = terminal.Terminal
 
 // RuntimeCommand is sheaf app python.
 type RuntimeCommand struct {
-	Build bool `help:"Build the runtime from source first. The build needs Debian 12, and takes about ten minutes."`
+	Build bool `help:"Has no effect, because the runtime comes with this program."`
 	cli.ServerFlags
 }
 
 func (c *RuntimeCommand) Run(a *app) error {
-	tools := c.Python(a)
-	if c.Build {
-		tools.Fetch = nil
-		if err := tools.Build(a.Context, sheaf.PythonRecipe, a.Stdin, a.Stderr); err != nil {
-			return err
-		}
-	}
-	p, path, err := LoadRuntime(a.Context, tools, "")
+	p, path, err := LoadRuntime(a.Context, cpython.Tools{}, "")
 	if err != nil {
 		return err
 	}
@@ -55,11 +48,11 @@ func (c *RuntimeCommand) Run(a *app) error {
 }
 
 // identify runs a runtime and returns its version and stack. This also proves that the module really is Python.
-func identify(a *app, path string, module []byte) (version string, stack cpython.Stack, err error) {
+func identify(a *app, path string, module []byte) (version string, stack software.Stack, err error) {
 	const probe = "import sys; print('Python', sys.version.split()[0]); print(*sys.modules)"
 	out, err := local.PythonTools(a.Warn).Run(a.Context, module, []string{"-c", probe}, nil)
 	if err == nil && !bytes.HasPrefix(out, []byte("Python 3")) {
-		err = fmt.Errorf("it does not run Python; expected a build of %s", cpython.RuntimeName)
+		err = fmt.Errorf("it does not run Python; expected a build of %s", software.RuntimeName)
 	}
 	if err != nil {
 		return "", 0, fmt.Errorf("%s: %w", path, err)
@@ -74,7 +67,8 @@ func identify(a *app, path string, module []byte) (version string, stack cpython
 // LoadRuntime reads the Python runtime in file, or the default runtime if file is empty. It also returns the path.
 func LoadRuntime(ctx context.Context, t cpython.Tools, file string) (p *publisher.Program, path string, err error) {
 	if file == "" {
-		if file, err = t.Runtime(ctx); err != nil {
+		file, err = t.Runtime(ctx)
+		if err != nil {
 			return nil, "", err
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/addons/cpython"
 )
 
 // Sheaf chooses between the runtime and an environment by these facts, without starting the runtime.

@@ -1,9 +1,11 @@
-// Package python_test tries the python.wasm that $SHEAF_PYTHON names, as scripts meet it in the sandbox.
+// Package python_test tries python.wasm as scripts meet it in the sandbox: the program's own, or the one that
+// $SHEAF_PYTHON names.
 package python_test
 
 import (
 	"archive/zip"
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,8 +14,10 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/lab/slow"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -44,16 +48,18 @@ var load = sync.OnceValues(func() (python, error) {
 		return python{}, err
 	}
 	code := sandbox.NewCodeCache(filepath.Join(cache, "sheaf", "code"), 1<<30)
-	module, err := os.ReadFile(os.Getenv("SHEAF_PYTHON"))
+	path, err := cpython.Tools{}.Runtime(context.Background())
+	if err != nil {
+		return python{}, err
+	}
+	module, err := os.ReadFile(path)
 	return python{sandbox.Runner{Command: []string{self, "sandbox-child"}, Eager: true, Code: code}, module, task.Sum(module)}, err
 })
 
 // run runs a script as /in/model.py with the arguments --n 3, and returns its exit code and outputs.
 func run(t *testing.T, script string, inputs files, seed uint64) (task.Exit, files) {
 	t.Helper()
-	if os.Getenv("SHEAF_PYTHON") == "" {
-		t.Skip("needs SHEAF_PYTHON=$(deploy/python/build.sh)")
-	}
+	slow.Test(t)
 	p, err := load()
 	if err != nil {
 		t.Fatal(err)

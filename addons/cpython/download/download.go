@@ -1,4 +1,4 @@
-// Package download copies Python runtimes from a cluster, and checks them against their digests.
+// Package download copies the large Python runtimes from a cluster, and checks them against their digests.
 package download
 
 import (
@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/cpython"
-	"github.com/sheafgrid/sheaf/addons/models"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -26,39 +26,33 @@ type Cluster struct {
 	Logf    func(format string, args ...any) // reports progress
 }
 
-// Fetch downloads the cluster's Python runtime to path, with its licenses beside it, unless the file is already
-// that runtime. If the cluster has no runtime, any existing file is accepted. The file's name may select another runtime.
+// Fetch downloads one of the cluster's large runtimes to path, with its licenses beside it, unless the file is already
+// that runtime. If the cluster has no runtime, any existing file is accepted. The file's name selects the runtime.
 func (c Cluster) Fetch(ctx context.Context, path string) error {
 	v, err := account.Get[protocol.PythonView](ctx, c.Account, protocol.PathPython)
-	if err != nil && !protocol.HasCode(err, protocol.CodeNotFound) { // an older coordinator has no such route
+	if err != nil {
 		return err
 	}
-	name, program, licenses := filepath.Base(path), v.Program, cpython.Numpy.LicenseFiles()
-	for stack := range cpython.Science + 1 {
-		if name == stack.File() {
-			program, licenses = v.Runtimes()[stack], stack.LicenseFiles()
-		}
-	}
-	if name == models.Runtime {
-		program, licenses = v.Llama, nil // it contains its own
+	name := filepath.Base(path)
+	program := v.Science
+	if name == software.Data.File() {
+		program = v.Data
 	}
 	kept, err := os.ReadFile(path)
 	if err == nil && (program.IsZero() || task.Sum(kept) == program) {
 		return nil
 	}
 	if program.IsZero() {
-		return fmt.Errorf("%w or in the cluster. The operator can publish it with: sheaf operator python --account operator.key --server %s", cpython.ErrNoRuntime, c.Account.Servers())
+		return fmt.Errorf("%s: %w or in the cluster", name, software.ErrNoRuntime)
 	}
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	c.Logf("downloading the runtime %s (%s) from the cluster (first time only)", program.Short(), name)
-	for i, name := range licenses { // first, so that an interruption leaves no runtime without them
-		err := c.fetchLicenses(ctx, v.LicenseBlobs()[i], filepath.Join(dir, name))
-		if err != nil {
-			return fmt.Errorf("downloading %s: %w", name, err)
-		}
+	// The licenses come first, so that an interruption leaves no runtime without them.
+	if err := c.fetchLicenses(ctx, v.ScienceLicenses, filepath.Join(dir, cpython.LargeLicenses)); err != nil {
+		return fmt.Errorf("downloading %s: %w", cpython.LargeLicenses, err)
 	}
 	module, err := c.fetchModule(ctx, program, name)
 	if err != nil {

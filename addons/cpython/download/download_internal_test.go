@@ -19,6 +19,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -45,10 +46,10 @@ func TestFetchPython(t *testing.T) {
 		return task.Sum(named)
 	}
 	module := bytes.Repeat([]byte("abc"), protocol.PartSize)
-	shared, added := cpython.WrapLicenses([]byte("shared")), cpython.WrapLicenses([]byte("added"))
+	added := cpython.WrapLicenses([]byte("added"))
 	view := protocol.PythonView{
 		Data: serve(module, module), Science: serve([]byte("right"), []byte("wrong")),
-		Licenses: serve(shared, shared), ScienceLicenses: serve(added, added),
+		ScienceLicenses: serve(added, added),
 	}
 	mux.HandleFunc(protocol.PathPython, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -63,17 +64,17 @@ func TestFetchPython(t *testing.T) {
 	c, dir := Cluster{account.New(r, nil), t.Logf}, t.TempDir()
 	defer r.Close()
 
-	err = c.Fetch(t.Context(), filepath.Join(dir, cpython.Data.File()))
+	err = c.Fetch(t.Context(), filepath.Join(dir, software.Data.File()))
 	if err != nil || writes.Load() < 50 {
 		t.Fatalf("got %v after %d writes, want success after a dropped connection", err, writes.Load())
 	}
-	err = c.Fetch(t.Context(), filepath.Join(dir, cpython.Science.File()))
+	err = c.Fetch(t.Context(), filepath.Join(dir, software.Science.File()))
 	if !strings.Contains(fmt.Sprint(err), "wrong digest") {
 		t.Errorf("a damaged runtime gave %v", err)
 	}
 	for name, want := range map[string]string{
 		"python-data.wasm": string(module), "python-science.wasm": "",
-		"python-licenses.txt": "shared", "python-science-licenses.txt": "added",
+		"python-science-licenses.txt": "added",
 	} {
 		got, _ := os.ReadFile(filepath.Join(dir, name))
 		if string(got) != want {

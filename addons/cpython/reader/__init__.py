@@ -29,7 +29,6 @@ def describe(project: Project) -> dict[str, object]:
         "Arguments": options.declared(sources),
         "Paths": tracer.paths(),
         "Literals": sorted(tracer.literals),
-        "Commands": sorted(tracer.commands),
         "Models": sorted({name for source in sources for name in models.loaded(source)}),
         **habits.describe(sources),
     }

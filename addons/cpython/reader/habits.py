@@ -6,23 +6,24 @@ import ast
 import re
 from collections.abc import Iterator
 
-from .source import FUNCTIONS, Source, keywords, last_name, text
+from .source import Source, keywords, last_name, text
 
-# Code that uses one of these runs other programs or machine code, which is impossible in WebAssembly.
-FOREIGN = re.compile(
-    r"(.*\.)?(os\.(system|popen|fork|exec\w+|spawn\w+)|subprocess\.(run|call|check_\w+|Popen|get\w+)"
-    r"|CDLL|cdll|ctypeslib)"
-)
 # Code that uses one of these may need more than it imports, wait for other workers, or compute differently in
 # WebAssembly. This is the only such list: the Python package has its functions judged by it, too.
 NATIVE = re.compile(
     r"(.*\.)?(__import__|import_module|allow_pickle|shared_memory|Process|Manager"
-    r"|c?longdouble|float128|complex256|FloatingPointError|pickle\.(loads?|Unpickler))|" + FOREIGN.pattern
+    r"|c?longdouble|float128|complex256|FloatingPointError|pickle\.(loads?|Unpickler)"
+    r"|os\.(system|popen|fork|exec\w+|spawn\w+)|subprocess\.(run|call|check_\w+|Popen|get\w+)|CDLL|cdll|ctypeslib)"
 )
 LONG_DOUBLES = ("longdouble", "clongdouble", "float128", "complex256")
 
 CLOCK = re.compile(r"(time|perf_counter|monotonic|process_time)(_ns)?|(default_)?timer|(utc)?now")
-CLOCK_OWNERS: list[list[str]] = [[], ["time"], ["timeit"], ["datetime"]]  # sim.time() is a simulation's own time
+# Other calls that CLOCK matches, such as sim.time() and now(), may give a simulation's own time.
+REAL_CLOCK = re.compile(r"(.*\.)?(time|timeit|datetime)\.\w+|(perf_counter|monotonic|process_time)(_ns)?")
+TODAY = re.compile(r"(.*\.)?(date|datetime|Timestamp)\.(today|now|utcnow)")
+CALENDAR = ("year", "month", "day", "days", "weeks", "weekday", "isoweekday", "isocalendar", "toordinal", "date")
+MOMENTS = ("datetime", "Timestamp", "strptime", "fromisoformat", "to_datetime")
+ENDLESS = re.compile(r"\b(count|cycle)\(|\brange\(.*(maxsize|10 \*\* (9|\d\d)|\d{10})")
 TIME_LIMIT = re.compile(r"(?i)time_?(limit|budget)|max_?time_in_seconds|maxtime")
 POOL = re.compile(r"(Thread|Process|Processing)?Pool(Executor)?|Parallel")
 GLOBAL_DRAW = re.compile(r"(numpy\.)?random\.(?!seed$|[gs]et_?state$|default_rng$)[a-z_]+")
@@ -120,18 +121,70 @@ def timed(source: Source) -> Iterator[tuple[str, ast.AST]]:
     yield from (("elapsed", test) for test in loops if is_timed(test))
 
 
-def is_budget(source: Source, comparison: ast.AST) -> bool:
-    """Reports whether a comparison of times ends a loop. A loop that sleeps works as it does natively."""
-    *_, loop = source.around(comparison)
-    if isinstance(loop, ast.If) and isinstance(loop.body[-1], (ast.Break, ast.Return)):
-        while not isinstance(loop, (ast.While, ast.For, ast.Module, *FUNCTIONS)):
-            loop = source.parents[loop]
-    if not isinstance(loop, (ast.While, ast.For)):
-        return False
-    calls = [node for node in ast.walk(loop) if isinstance(node, ast.Call)]
-    clocks = [source.full_name(call.func) for call in calls if CLOCK.fullmatch(last_name(call))]
-    is_real = any(name.split(".")[-2:-1] in CLOCK_OWNERS for name in clocks)
-    return is_real and "sleep" not in map(last_name, calls)
+def dated(source: Source) -> Iterator[ast.AST]:
+    """Yields the places that compute with today's date. Measuring a duration, or stamping a file, is harmless."""
+    calls: dict[ast.AST, str] = {c: last_name(c) for c in source.calls if TODAY.fullmatch(source.full_name(c.func))}
+    variables: dict[str, str] = {}
+    for call, name in calls.items():
+        *between, statement = source.around(call)
+        if isinstance(statement, ast.Assign) and all(isinstance(node, (ast.BoolOp, ast.IfExp)) for node in between):
+            variables |= dict.fromkeys(filter(None, map(source.full_name, statement.targets)), name)
+
+    def origin(node: ast.AST) -> str | None:
+        return calls.get(node) or variables.get(source.full_name(node))
+
+    for node in filter(origin, source.nodes if calls else ()):
+        outer = source.parents[node]
+        if isinstance(outer, ast.Attribute) and outer.attr in CALENDAR:
+            if not isinstance(source.parents[outer], ast.FormattedValue):
+                yield node
+        elif isinstance(outer, (ast.BinOp, ast.Compare)) and len([*filter(origin, ast.iter_child_nodes(outer))]) == 1:
+            parts = [*ast.walk(outer), source.parents[outer]]
+            words = {part.arg if isinstance(part, ast.keyword) else last_name(part) for part in parts}
+            has_moment = any(isinstance(part, ast.Call) and last_name(part) in MOMENTS for part in parts)
+            if origin(node) == "today" or has_moment or not words.isdisjoint(CALENDAR):
+                yield node
+
+
+def conditions(loop: ast.While | ast.For) -> list[ast.expr]:
+    """Returns the conditions that end a loop. For one with a bound of its own, that is just the bound."""
+    if isinstance(loop, ast.For) and not ENDLESS.search(ast.unparse(loop.iter)):
+        return [loop.iter]
+    if isinstance(loop, ast.While) and not isinstance(loop.test, ast.Constant):
+        return alternatives(loop.test, ast.And)
+    ends = exits(loop)
+    tests = [node.test for node in ast.walk(loop) if isinstance(node, ast.If) and node.body[-1] in ends]
+    if len(tests) < len(ends):  # something other than a condition leads to an exit
+        return []
+    return [condition for test in tests for condition in alternatives(test, ast.Or)]
+
+
+def exits(loop: ast.While | ast.For) -> set[ast.AST]:
+    """Returns the statements that leave a loop."""
+    inside = [node for statement in loop.body for node in ast.walk(statement)]
+    found: set[ast.AST] = {node for node in inside if isinstance(node, (ast.Break, ast.Return))}
+    for inner in inside:
+        if isinstance(inner, (ast.While, ast.For)):
+            found -= {node for statement in inner.body for node in ast.walk(statement) if isinstance(node, ast.Break)}
+        elif isinstance(inner, ast.FunctionDef):
+            found -= set(ast.walk(inner))
+    return found
+
+
+def alternatives(test: ast.expr, operator: type) -> list[ast.expr]:
+    return test.values if isinstance(test, ast.BoolOp) and isinstance(test.op, operator) else [test]
+
+
+def budgets(source: Source, comparisons: set[ast.AST]) -> Iterator[ast.AST]:
+    """Yields a condition of each loop that only comparisons of times end. A loop that sleeps works as it does natively."""
+    loops: list[ast.While | ast.For] = [*source.all(ast.While), *source.all(ast.For)]
+    for loop in loops if comparisons else ():
+        calls = [node for node in ast.walk(loop) if isinstance(node, ast.Call)]
+        clocks = [source.full_name(call.func) for call in calls if CLOCK.fullmatch(last_name(call))]
+        if any(map(REAL_CLOCK.fullmatch, clocks)) and "sleep" not in map(last_name, calls):
+            ends = conditions(loop)
+            if all(comparisons.intersection(ast.walk(end)) for end in ends):
+                yield from ends[:1]
 
 
 def draws_unseeded(sources: list[Source]) -> bool:
@@ -145,10 +198,12 @@ def draws_unseeded(sources: list[Source]) -> bool:
 
 def hazards(source: Source, has_pool: bool) -> Iterator[tuple[str, ast.AST]]:
     """Yields the code that seems to rely on something that environments simulate. Package pins explains each kind."""
-    for kind, node in timed(source):
-        yield kind, node
-        if kind == "elapsed" and is_budget(source, node):
-            yield "budget", node
+    uses = list(timed(source))
+    yield from uses
+    for condition in budgets(source, {node for kind, node in uses if kind == "elapsed"}):
+        yield "budget", condition
+    for node in dated(source):
+        yield "date", node
     for node in source.references:
         if last_name(node) in FILE_TIMES:
             yield "file time", node
@@ -218,7 +273,6 @@ def describe(sources: list[Source]) -> dict[str, object]:
         "Native": any(map(NATIVE.fullmatch, names))
         or not strings.isdisjoint(LONG_DOUBLES)
         or any(map(raises_float_errors, sources)),
-        "Foreign": any(map(FOREIGN.fullmatch, names)),
         "UsesParent": any(map(uses_parent, sources)),
         "ChangesPath": "addsitedir" in calls or not names.isdisjoint(("sys.path", "sys.modules", "sys.meta_path")),
         "UsesPath": "sys.path" in names,

@@ -12,7 +12,6 @@ import posixpath
 import re
 from collections.abc import Iterable
 
-from .habits import FOREIGN
 from .options import destination
 from .source import FUNCTIONS, Source, keywords, last_name, text
 
@@ -30,6 +29,8 @@ READER = re.compile(
     r"open|l?exists|is_?file|is_?dir|access|getsize|getlines?|load(txt|mat)?|genfromtxt|fromfile|imread|ZipFile"
     r"|read(_(text|bytes|csv|table|json|pickle|parquet|excel))?"
 )
+PROBE = re.compile(r"l?exists|is_?file|is_?dir|access|getlines?")
+MISSING_FILE = re.compile(r"\b((Base)?Exception|(OS|IO|FileNotFound)Error)\b")
 WRITE_MODE = re.compile(r"[wax][bt+]{0,2}")
 PLACEHOLDER = re.compile(r"\{[^{}]*\}")
 VARIABLE = re.compile(r"\{[^{}]*\}|%[0-9.]*[sdifg]|[*?]")
@@ -63,6 +64,19 @@ def outcome_in_tasks(test: ast.expr, source: Source) -> bool | None:
     if literals[0] == in_tasks:
         return not negated
     return negated if on_windows.lower().startswith(literals[0]) else None
+
+
+def survives_missing_file(call: ast.Call, source: Source) -> bool:
+    """Reports whether a call only probes a path, or is in a try block that catches the error of a missing file."""
+    node: ast.AST = call
+    while node in source.parents and not isinstance(node, FUNCTIONS):
+        outer = source.parents[node]
+        if isinstance(outer, ast.Try) and node in outer.body:
+            caught = [ast.unparse(handler.type) if handler.type else "Exception" for handler in outer.handlers]
+            if any(map(MISSING_FILE.search, caught)):
+                return True
+        node = outer
+    return bool(PROBE.fullmatch(last_name(call)))
 
 
 def is_unknown(template: str) -> bool:
@@ -115,17 +129,19 @@ class Tracer:
 
     def __init__(self, sources: list[Source]) -> None:
         self.read: set[str] = set()
+        self.globbed: set[str] = set()
+        self.optional: set[str] = set()
+        self.removed: set[str] = set()
         self.written: set[str] = set()
         self.created: set[str] = set()
         self.passed: set[str] = set()  # to functions that may do anything with them
+        self.given: set[str] = set()  # to the script's own functions
         self.searched: list[str] = []
         self.loose: dict[str, set[str]] = {}  # strings whose use is unknown, with the names around them
         self.defaults: dict[str, set[str]] = {}  # by the name of their option or parameter
         self.literals: set[str] = set()
-        self.commands: set[str] = set()
         self.moves = False
 
-        self._lists: dict[object, list[str]] = {}  # as command lines, by their nodes and by the names that they get
         self._shared: dict[str, list[str]] = {}  # attributes and the globals of all modules, by their last names
         self._results: dict[str, list[str]] = {}  # of functions, by their names
         self._untraced: dict[str, list[tuple[ast.FunctionDef | ast.AsyncFunctionDef, Scope]]] = {}
@@ -148,12 +164,15 @@ class Tracer:
         others = sorted(path for path in {*self.read, *self.created, *self.loose} if path.startswith(SCRIPT_DIR))
         return {
             "Read": sorted(self.read),
+            "Globbed": sorted(self.globbed),
+            "Optional": sorted(self.optional - self.removed),
             "Written": sorted(self.written),
             "Unprepared": sorted(path for path in self.written if parent(path) not in self.created),
             "Created": sorted(self.created),
             "Inputs": sorted(starts(self.read)),
             "Outputs": sorted(starts(self.created) | starts(self.written) - starts(self.passed)),
             "Searched": self.searched,
+            "Given": sorted(self.given),
             "Loose": {template: " ".join(sorted(names)) for template, names in self.loose.items()},
             "Defaults": {name: sorted(values) for name, values in self.defaults.items() if values},
             "Places": [path for path in written + others if has_name(first_part(path))],
@@ -340,15 +359,9 @@ class Tracer:
                 self.mention(self.value(item), text(key))
             return UNKNOWN
         parts = [self.value(part) for part in ast.iter_child_nodes(node) if part._fields]
-        if isinstance(node, (ast.List, ast.Tuple)):
-            self.keep_list(node, joined(" ", parts))
         chooses = isinstance(node, (ast.IfExp, ast.BoolOp))
         self.mention(itertools.chain(*parts), self._target if chooses else "")
         return either(*parts[1:]) if isinstance(node, ast.IfExp) else UNKNOWN
-
-    def keep_list(self, node: ast.AST, lines: list[str]) -> None:
-        for key in (node, self._target or node):
-            self._lists.setdefault(key, []).extend(lines)
 
     def call(self, node: ast.Call) -> list[str]:
         name, function = last_name(node), node.func
@@ -360,15 +373,11 @@ class Tracer:
             self.default(destination(node) or self._target, args[arguments.index(named["default"])])
         if isinstance(function, ast.Name) and name in self._functions:
             self.passed.update(*args)
+            self.given.update(*args)
             self.mention(itertools.chain(*args))
             return self.result_of(name)
         if not args or isinstance(function, ast.Attribute) and self.is_path_method(function, receiver, args[0]):
             args.insert(0, receiver)
-        if name == "split":
-            self.keep_list(node, receiver + args[0])
-        if arguments and FOREIGN.fullmatch(self._scope.source.full_name(function)):
-            for part in ast.walk(arguments[0]):
-                self.commands.update(args[0], self._lists.get(part.id if isinstance(part, ast.Name) else part, ()))
         if name == "format":
             self.mention(itertools.chain(*args))
             return receiver
@@ -399,12 +408,15 @@ class Tracer:
             and last_name(getattr(call.func, "value", None)) == "path"
         ):
             self.searched += args[-1]
-        if name in ("listdir", "scandir", "iterdir", "walk", "rglob"):
-            self.read.update(path + ("/**" if name in ("walk", "rglob") else "/*") for path in paths)
+        if name in ("listdir", "scandir", "iterdir"):
+            self.reads(call, [path + "/*" for path in paths])
+        elif name in ("walk", "rglob"):
+            for path in paths:
+                self.glob(path + "/**")
         elif name in ("glob", "iglob"):
             for pattern in joined("/", args[: len(args) - len(call.keywords)] or args):
                 start, deep, _ = pattern.removeprefix("**/").partition("/**")
-                self.read.add(start + "/**" if deep else start)
+                self.glob(start + "/**" if deep else start)
                 if pattern.startswith("**/"):
                     self.read.update(("*/" + start, "*/*/" + start))
         elif name in ("mkdir", "makedirs"):
@@ -414,14 +426,25 @@ class Tracer:
             self.written.update(paths)
             self.mention(others)
         elif READER.fullmatch(name):
-            self.read.update(paths)
+            self.reads(call, paths)
         elif name not in ("print", "write", "writerow"):
             if name in ("copy", "copyfile", "move", "rename", "dump") and len(args) == 2:
                 self.written.update(filter(has_name, others))
+            if name in ("remove", "unlink", "rmtree"):
+                self.removed.update(paths)
             self.passed.update(paths, others)
             self.moves |= name == "chdir" and paths == [SCRIPT_DIR]
             gives_default = name in ("add_argument", "get", "getenv", "chdir")
             self.mention(paths + others, " ".join([self._target, *map(text, call.args)]) if gives_default else "")
+
+    def reads(self, call: ast.Call, templates: list[str]) -> None:
+        self.read.update(templates)
+        if survives_missing_file(call, self._scope.source):
+            self.optional.update(templates)
+
+    def glob(self, template: str) -> None:
+        self.read.add(template)
+        self.globbed.add(template)
 
     def create(self, path: str, with_parents: bool) -> None:
         self.created.add(path)

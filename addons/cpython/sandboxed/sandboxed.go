@@ -12,6 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/wasm"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -26,7 +27,7 @@ func Run(ctx context.Context, runner sandbox.Runner, module []byte, args []strin
 		return nil, err
 	}
 	if o.Exit != 0 {
-		return nil, fmt.Errorf("the runtime failed (%s); is it a build of %s? It wrote: %s", o.Exit, cpython.RuntimeName, terminal.ErrorSummary(o.Diagnostic, true))
+		return nil, fmt.Errorf("the runtime failed (%s); is it a build of %s? It wrote: %s", o.Exit, software.RuntimeName, terminal.ErrorSummary(o.Diagnostic, true))
 	}
 	for i, f := range o.Outputs {
 		if f.Name == task.OutputStdout {

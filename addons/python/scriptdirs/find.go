@@ -36,6 +36,8 @@ type Found struct {
 	Dirs       []string // including the named directories
 	Emptied    []string // those of Dirs that hold local files, and that nothing marks as output
 	Unsent     []string // files and directories that the script seems to read, but that tasks do not get
+	Missed     []string // directories that it searches, and would find empty
+	Skipped    []string // those of Unsent without which it would silently go on
 	Outside    []string // paths that the script uses, but that lead out of the working directory
 	Incomplete bool     // there are more directories than a task can have
 }
@@ -50,7 +52,6 @@ type finder struct {
 	starts   []string        // the loose strings, sorted; a path with an unknown start may begin with any of them
 	words    []string        // the words in starts, sorted
 	dirs     map[string]bool // what tasks need
-	origins  []entry         // of dirs
 	emptied  []string
 	outputs  map[string]bool // what an earlier run may have written
 	listings map[string][]fs.DirEntry
@@ -83,6 +84,8 @@ func (s *Script) Find(search Search) Found {
 	reads := f.reads()
 	f.findOutputs(reads)
 	found := Found{Dirs: slices.Clone(search.Named), Emptied: unique(f.emptied), Unsent: f.unsent(slices.Concat(reads, f.possibleReads())), Outside: f.outside()}
+	found.Missed = f.missed()
+	found.Skipped = slices.DeleteFunc(f.unsent(f.Optional), f.isLeftEmpty)
 	f.dropCreated()
 	shallowFirst := func(a, b string) int { return cmp.Or(strings.Count(a, "/")-strings.Count(b, "/"), cmp.Compare(a, b)) }
 	for _, dir := range slices.SortedFunc(maps.Keys(f.dirs), shallowFirst) {
@@ -229,7 +232,7 @@ func (f *finder) needDirs(template string, written bool, match func(string) []en
 	for at := clean(template); at != path.Dir(at); at = path.Dir(at) {
 		for _, e := range match(at) {
 			if _, isInput := f.inputs[e.path]; !isInput && fsutil.IsDir(e.local) && (written || f.isEmpty(e)) {
-				f.dirs[e.path], f.origins = true, append(f.origins, e)
+				f.dirs[e.path] = true
 				if !f.loose[e.path] && !f.isEmpty(e) {
 					f.emptied = append(f.emptied, e.path)
 				}
@@ -267,12 +270,49 @@ func (f *finder) unsent(reads []string) (names []string) {
 	return unique(names)
 }
 
+// missed returns the directories in which the script's globs find files here, if tasks get no directory that they may mean.
+func (f *finder) missed() (dirs []string) {
+	for _, template := range f.Globbed {
+		meanings := append(f.complete(template, f.starts), template)
+		if slices.ContainsFunc(meanings, func(meaning string) bool { return f.inputs[searchedDir(meaning)] }) {
+			continue
+		}
+		for _, meaning := range append(f.complete(template, f.arguments(template)), template) {
+			dir := searchedDir(meaning)
+			isNamed := dir != "." && !strings.ContainsAny(dir, "?[{%")
+			if isNamed && !f.isOutput(dir) && len(f.unsent([]string{meaning})) > 0 {
+				dirs = append(dirs, dir)
+			}
+		}
+	}
+	return dirs
+}
+
+// arguments returns the starts that the script or its functions get as arguments, and the defaults of the variable that
+// a template starts with. Other strings are too weak a reason to refuse a job.
+func (f *finder) arguments(template string) []string {
+	rest, _ := cutUnknown(template)
+	variable := strings.Trim(strings.TrimSuffix(template, rest), "{}")
+	return unique(slices.Concat(f.values, f.Given, f.Defaults[variable]))
+}
+
+// searchedDir returns the directory before a template's first wildcard.
+func searchedDir(template string) string {
+	start, _, _ := strings.Cut(clean(template), "*")
+	return path.Dir(start)
+}
+
 // fitsInput reports whether a template with an unknown start, which may include directories, can name an input.
 func (f *finder) fitsInput(template string) bool {
 	return slices.ContainsFunc(f.complete(template, f.values), func(name string) bool {
 		_, isInput := f.inputs[clean(name)]
 		return isInput
 	})
+}
+
+// isLeftEmpty reports whether the user asked for a directory, or a file's directory, without its files.
+func (f *finder) isLeftEmpty(name string) bool {
+	return slices.Contains(f.Named, name) || slices.Contains(f.Named, path.Dir(name))
 }
 
 func (f *finder) isOutput(name string) bool {

@@ -109,6 +109,43 @@ func TestGuessesHideNoInputAndRevealNoName(t *testing.T) {
 	}
 }
 
+func TestOnlyPlausibleGlobsAreMissed(t *testing.T) {
+	s := search(t, "data/notes.txt")
+	for line, want := range map[string]string{
+		"mode = 'data'\ntmp = mkdtemp()\nglob(join(tmp, '*.txt'))":         "[] [data]",
+		"def count(d): glob(join(d, '*.txt'))\ncount('data')":              "[data] [data]",
+		"glob(join(argv[1], '*.txt')) | data":                              "[data] [data]",
+		"p.add_argument('--dir', default='data')\nglob(a.dir + '/*.txt')":  "[data] [data]",
+		"p.add_argument('--mode', default='data')\nglob(a.dir + '/*.txt')": "[] [data]",
+	} {
+		source, args, _ := strings.Cut(line, " | ")
+		found := read(t, source, strings.Fields(args)).Find(s)
+		if got := fmt.Sprint(found.Missed, found.Unsent); got != want {
+			t.Errorf("%s: got %s, want %s", line, got, want)
+		}
+	}
+}
+
+func TestFilesThatAScriptWouldGoOnWithoutAreFound(t *testing.T) {
+	s := search(t, "cfg/steps1.txt", "c.json", "kept/old.txt", "sent/x")
+	s.Named = []string{"kept"}
+	for source, want := range map[string]string{
+		`p = f"cfg/steps{n}.txt"; steps = open(p).read() if os.path.exists(p) else 10`: "[cfg]",
+		"try: c = open('c.json').read()\nexcept (KeyError, OSError): c = ''":           "[c.json]",
+		"try: names = os.listdir('cfg')\nexcept: names = []":                           "[cfg]",
+		"try: c = open('c.json').read()\nexcept KeyError: c = ''":                      "[]",
+		"if os.path.exists('c.json'): os.remove('c.json')":                             "[]",
+		"try: f()\nexcept OSError: open('c.json')":                                     "[]",
+		"if not os.path.exists('c.json'): open('c.json', 'w')":                         "[]",
+		"os.path.exists('kept/old.txt'); os.path.exists('sent/x'); isfile('absent')":   "[]",
+		"os.path.exists(argv[1]); os.path.exists(f'{name}')":                           "[]",
+	} {
+		if got := fmt.Sprint(read(t, source, nil).Find(s).Skipped); got != want {
+			t.Errorf("%s: got %s, want %s", source, got, want)
+		}
+	}
+}
+
 func TestShallowDirectoriesComeFirst(t *testing.T) {
 	files := []string{"z/.keep"}
 	for i := range task.MaxDirs {

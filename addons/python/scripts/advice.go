@@ -14,7 +14,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
-	released "github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
@@ -47,7 +46,7 @@ func (j *Job) localAdvice(module string, p software.Program, paths cpython.Paths
 // ImportAdvice says how to get an environment for a script that failed on an import, or on another limitation of
 // WebAssembly. It returns "" for other failures.
 func (j *Job) ImportAdvice(ctx context.Context, stderr string) string {
-	if own := j.OwnCodeAdvice(ctx, stderr); own != "" || !environments.WouldHelp(stderr) || !cpython.IsScript(j.Main.Name) {
+	if own := j.OwnCodeAdvice(ctx, stderr); own != "" || !environments.WouldHelp(stderr) || !software.IsScript(j.Main.Name) {
 		return own
 	}
 	native := *j
@@ -78,9 +77,9 @@ func (j *Job) ImportAdvice(ctx context.Context, stderr string) string {
 
 // stackAdvice says how a missing module could run in WebAssembly, if a large runtime has it or it is known to be pure.
 func (j *Job) stackAdvice(module string) string {
-	stack := released.StackOf(module)
+	stack := cpython.StackOf(module)
 	pure := slices.Contains([]string{"emcee", "networkx", "openpyxl", "seaborn", "tabulate", "xlrd"}, module)
-	if stack == released.Numpy && !pure {
+	if stack == software.Numpy && !pure {
 		return ""
 	}
 	name := environments.Distribution(module)
@@ -92,7 +91,7 @@ func (j *Job) stackAdvice(module string) string {
 		return "\n" + name + " also runs in WebAssembly, on every volunteer's machine: add " + option + "."
 	}
 	advice := "\nWith Sheaf's large runtimes, " + name + " also runs in WebAssembly. A top-level import selects them, and so does " + option + ".\n"
-	return strings.TrimSuffix(advice+j.Python.InstallAdvice(stack), "\n")
+	return strings.TrimSuffix(advice+j.tools().InstallAdvice(stack), "\n")
 }
 
 // environmentRemedy offers a requirements file that lies near the script, or else the given packages.
@@ -163,13 +162,13 @@ func (j *Job) PackagesAdvice(err error) string {
 
 // missingStackAdvice says how to get a large runtime, if the error names one of its libraries.
 func (j *Job) missingStackAdvice(err error) string {
-	stack := released.Numpy
+	stack := software.Numpy
 	text := strings.ReplaceAll(strings.ToLower(err.Error()), "-", "_")
 	for word := range strings.FieldsFuncSeq(text, func(c rune) bool { return c != '_' && (c < 'a' || c > 'z') && (c < '0' || c > '9') }) {
-		stack = max(stack, released.StackOf(word))
+		stack = max(stack, cpython.StackOf(word))
 	}
-	install := j.Python.InstallAdvice(stack)
-	if stack == released.Numpy || install == "" || j.Python.Find(stack) != "" {
+	install := j.tools().InstallAdvice(stack)
+	if stack == software.Numpy || install == "" || j.tools().Find(stack) != "" {
 		return ""
 	}
 	return "\nSheaf's large runtimes have pandas, matplotlib, scipy and scikit-learn, but " + install

@@ -13,23 +13,22 @@ import (
 	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/addons/environments/pins"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
-	released "github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // Bundle implements software.Scripts.
 func (j *Job) Bundle(ctx context.Context, p software.Program, runtime []byte) (b software.Bundle, err error) {
 	native := runtime == nil
-	packages, err := software.Once(j.Memo, func() (released.Archive, error) {
+	packages, err := software.Once(j.Memo, func() (cpython.Archive, error) {
 		if native {
 			return j.localPackages(ctx)
 		}
-		return j.Python.Pack(ctx, runtime, j.Dir, j.Packages)
+		return j.tools().Pack(ctx, runtime, j.Dir, j.Packages)
 	}, "packages", native, j.Runtime, j.Python.Stack, j.Dir, j.Packages)
 	if err != nil {
 		return b, cmp.Or(ctx.Err(), j.packagesError(err))
 	}
-	if cpython.IsScript(p.Name) || native && p.Name != "" {
+	if software.IsScript(p.Name) || native && p.Name != "" {
 		b, err = j.bundleScript(ctx, p, runtime, packages)
 	}
 	if err == nil && native {
@@ -39,18 +38,21 @@ func (j *Job) Bundle(ctx context.Context, p software.Program, runtime []byte) (b
 }
 
 // localPackages packs the packages that the job names by path. They stay source code, which suits every Python.
-func (j *Job) localPackages(ctx context.Context) (released.Archive, error) {
+func (j *Job) localPackages(ctx context.Context) (cpython.Archive, error) {
 	paths, _ := cpython.SplitPackages(j.Dir, j.Packages)
-	return released.Tools{}.Pack(ctx, nil, j.Dir, paths)
+	return cpython.Tools{}.Pack(ctx, nil, j.Dir, paths)
 }
 
-func (j *Job) bundleScript(ctx context.Context, p software.Program, runtime []byte, packages released.Archive) (b software.Bundle, err error) {
+func (j *Job) bundleScript(ctx context.Context, p software.Program, runtime []byte, packages cpython.Archive) (b software.Bundle, err error) {
 	script, err := j.readScript(ctx, p, packages.Modules)
 	if err != nil {
 		return b, j.Unreadable(p.Key, p.Name, err)
 	}
 	if at, found := script.Hazards["budget"]; found && (runtime != nil || !j.Sets("SHEAF_CLOCK_STEP")) {
 		return b, j.Fail(p.Key, "line %d of %s ends a loop by elapsed time, but a task has no real clock; count iterations instead", at.Line, at.File)
+	}
+	if at, found := script.Hazards["date"]; found {
+		return b, j.Fail(p.Key, "line %d of %s computes with today's date, but a task's clock starts in the year 2000; replace the date with a parameter", at.Line, at.File)
 	}
 	provided := slices.Clone(packages.Modules)
 	for _, other := range j.OtherInputs {
@@ -67,7 +69,9 @@ func (j *Job) bundleScript(ctx context.Context, p software.Program, runtime []by
 	if err != nil {
 		return b, err
 	}
-	b.Command, b.Files, b.Warnings = command(p, script, runtime == nil), released.Files{}, append(readingWarnings(script), b.Warnings...)
+	b.Command = command(p, script, runtime == nil)
+	b.Files = cpython.Files{}
+	b.Warnings = append(readingWarnings(script), b.Warnings...)
 	for _, module := range slices.Sorted(maps.Keys(script.Files)) {
 		if p.Module == "" || !slices.Contains(packages.Modules, cpython.TopModule(module)) { // a part would hide the whole package
 			b.Files[module] = script.Files[module]
@@ -75,11 +79,11 @@ func (j *Job) bundleScript(ctx context.Context, p software.Program, runtime []by
 		b.Sources = append(b.Sources, filepath.Join(j.home(p), module))
 	}
 	if packages.Zip != nil {
-		b.Files[cpython.ArchiveName] = packages.Zip
+		b.Files[software.ArchiveName] = packages.Zip
 	}
 	for _, in := range p.Inputs { // a module that the job file names stands in for the one beside the script
 		own := in.Path == script.Name && j.Local(in.File) != j.Local(p.Name)
-		if own || in.Path == cpython.ArchiveName && packages.Zip != nil {
+		if own || in.Path == software.ArchiveName && packages.Zip != nil {
 			return b, j.Fail(p.Key, "the script needs the path /in/%s, which an input already uses; give that input a different path", in.Path)
 		}
 		delete(b.Files, in.Path)
@@ -117,7 +121,7 @@ func readingWarnings(script *cpython.Script) []string {
 
 // checkWebAssembly has the runtime check a script. provided are the modules that tasks get in other ways.
 func (j *Job) checkWebAssembly(ctx context.Context, p software.Program, runtime []byte, script *cpython.Script, provided []string) (warnings []string, err error) {
-	check := func() (string, error) { return Reader(j.Python).Check(ctx, runtime, script, provided) }
+	check := func() (string, error) { return j.reader().Check(ctx, runtime, script, provided) }
 	mistakes, err := software.Once(j.Memo, check, "script", j.Runtime, j.Python.Stack, j.Local(p.Name), p.Module, provided)
 	if mistakes != "" {
 		texts := strings.Split(mistakes, "\n")
@@ -148,7 +152,7 @@ func (j *Job) checkInstalled(key, command string) error {
 // checkImports rejects a script that is certain to import a module which neither the environment nor the job provides.
 func (j *Job) checkImports(p software.Program, script *cpython.Script, provided []string) error {
 	searches := script.ChangesPath || j.Sets("PYTHONPATH")
-	if searches || j.Environment.ExtendsPath || j.InheritsInputs || slices.Contains(provided, cpython.ArchiveName) {
+	if searches || j.Environment.ExtendsPath || j.InheritsInputs || slices.Contains(provided, software.ArchiveName) {
 		return nil
 	}
 	var missing []string

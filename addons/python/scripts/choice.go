@@ -10,7 +10,6 @@ import (
 	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
-	released "github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
@@ -26,7 +25,7 @@ func (j *Job) BuildEnvironment(ctx context.Context, tryWebAssembly func(context.
 }
 
 // ChooseStack implements software.Scripts.
-func (j *Job) ChooseStack(ctx context.Context) (released.Stack, error) {
+func (j *Job) ChooseStack(ctx context.Context) (software.Stack, error) {
 	var scripts []*cpython.Script
 	for _, p := range []software.Program{j.Main, j.Reduce, j.Proof, j.Compare} {
 		if !slices.Contains(j.RuntimeScripts(), p.Name) {
@@ -36,9 +35,9 @@ func (j *Job) ChooseStack(ctx context.Context) (released.Stack, error) {
 			scripts = append(scripts, script)
 		}
 	}
-	choose := func() (cpython.Tools, error) { return Reader(j.Python).For(ctx, scripts, j.Dir, j.Packages) }
+	choose := func() (cpython.Tools, error) { return j.reader().For(ctx, scripts, j.Dir, j.Packages) }
 	chosen, err := software.Once(j.Memo, choose, "stack", scripts, j.Packages)
-	return released.Stack(chosen.Stack), err
+	return chosen.Stack, err
 }
 
 // chooseEnvironment returns the requirements of the environment that the job needs, or nil if it runs without one.
@@ -72,7 +71,7 @@ func (j *Job) fitsWebAssembly(ctx context.Context, spec *requirements.Spec) bool
 	}
 	for _, p := range j.ownPrograms() {
 		script, err := j.readScript(ctx, p, nil)
-		if err != nil || !cpython.IsScript(p.Name) || !environments.FitsWebAssembly(spec, script) || j.usesParent(script) {
+		if err != nil || !software.IsScript(p.Name) || !environments.FitsWebAssembly(spec, script) || j.usesParent(script) {
 			return false
 		}
 	}
@@ -92,7 +91,7 @@ func (j *Job) chooseByHeader(ctx context.Context, tryWebAssembly func(context.Co
 	}
 	rejected := tryWebAssembly(ctx)
 	switch {
-	case errors.Is(rejected, software.ErrProgram) || errors.Is(rejected, cpython.ErrNoRuntime) || errors.Is(rejected, cpython.ErrCompiled):
+	case errors.Is(rejected, software.ErrProgram) || errors.Is(rejected, cpython.ErrCompiled):
 		return spec, err
 	case rejected != nil:
 		return nil, rejected

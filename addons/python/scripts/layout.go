@@ -27,7 +27,7 @@ func (j *Job) roots() []string { return []string{j.Dir, j.Local(j.Main.Root())} 
 // usesParent reports whether a script or the job's arguments seem to lead through "..".
 func (j *Job) usesParent(script *cpython.Script) bool {
 	texts := j.Values
-	if !cpython.IsScript(script.Name) {
+	if !software.IsScript(script.Name) {
 		texts = append(slices.Clip(texts), string(script.Files[script.Name]))
 	}
 	return script.UsesParent || slices.ContainsFunc(texts, func(text string) bool {

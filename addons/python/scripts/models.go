@@ -3,13 +3,13 @@ package scripts
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/cpython"
+	"github.com/sheafgrid/sheaf/addons/cpython/builtin"
 	"github.com/sheafgrid/sheaf/addons/models"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/publisher/software"
@@ -59,12 +59,9 @@ func (j *Job) fetchForRequests(ctx context.Context) (fetched software.Models, er
 	}
 	runtime := j.Local(j.Runtime)
 	if j.Runtime == "" {
-		runtime, err = Reader(j.Python).Locate(ctx, models.Runtime)
+		runtime, err = builtin.Llama()
 	}
-	if errors.Is(err, cpython.ErrNoRuntime) {
-		return fetched, j.Fail("program", "requests need %s, which is not on this machine. Copy it from a release into the same directory as sheaf, "+
-			"or set SHEAF_SERVER to a cluster whose operator has published it with sheaf operator python", models.Runtime)
-	} else if err != nil {
+	if err != nil {
 		return fetched, err
 	}
 	if fetched, err = j.store().GGUF(ctx, j.Dir, j.Models[0]); err != nil {

@@ -18,10 +18,10 @@ import (
 func (j *Job) Literals(ctx context.Context) []string { return j.facts(ctx).Literals }
 
 // OutputDirs returns the directories of j.Mkdir, and the local directories that the script writes to.
-func (j *Job) OutputDirs(ctx context.Context, inputs []string, skip func(dir string) bool) (dirs, warnings []string) {
+func (j *Job) OutputDirs(ctx context.Context, inputs []string, skip func(dir string) bool) (dirs, warnings []string, err error) {
 	facts := j.facts(ctx)
 	if facts.Reached == nil || j.NoDirs {
-		return j.Mkdir, j.namedFileWarnings(ctx, facts, slices.Concat(inputs, j.Mkdir), nil)
+		return j.Mkdir, j.namedFileWarnings(ctx, facts, slices.Concat(inputs, j.Mkdir), nil), nil
 	}
 	parents := 0
 	if j.IsNative() {
@@ -39,6 +39,14 @@ func (j *Job) OutputDirs(ctx context.Context, inputs []string, skip func(dir str
 		warnings = append(warnings, fmt.Sprintf("%s seems to read %s, which tasks do not get; if they need %s",
 			j.Main.Name, software.Clip(strings.Join(found.Unsent, ", ")), j.InputRemedy(found.Unsent[0])))
 	}
+	if len(found.Skipped) > 0 && !j.InheritsInputs {
+		err = j.Fail("inputs", "%s looks for %s, and tasks would go on without it; if they need %s. If not, move it away, or name a subdirectory that holds it with mkdir",
+			j.Main.Name, software.Clip(found.Skipped[0]), j.InputRemedy(found.Skipped[0]))
+	}
+	if len(found.Missed) > 0 && !j.InheritsInputs {
+		err = j.Fail("inputs", "%s lists the files in %s, but tasks would find none; if they need %s. If they need none, name the directory with mkdir",
+			j.Main.Name, software.Clip(found.Missed[0]), j.InputRemedy(found.Missed[0]))
+	}
 	harmless := slices.DeleteFunc(slices.Clone(found.Dirs), func(dir string) bool { return slices.Contains(found.Emptied, dir) })
 	warnings = append(warnings, j.namedFileWarnings(ctx, facts, slices.Concat(inputs, j.Mkdir, harmless), slices.Concat(found.Unsent, found.Outside))...)
 	if len(found.Outside) > 0 {
@@ -51,7 +59,7 @@ func (j *Job) OutputDirs(ctx context.Context, inputs []string, skip func(dir str
 	if found.Incomplete {
 		warnings = append(warnings, fmt.Sprintf("tasks get only %d of the directories that %s may write to; create the others with os.makedirs", len(found.Dirs), j.Main.Name))
 	}
-	return found.Dirs, warnings
+	return found.Dirs, warnings, err
 }
 
 // Outputs implements software.Scripts. It returns the zero value unless the script is in a subdirectory of j.Dir, or else

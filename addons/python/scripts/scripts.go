@@ -13,7 +13,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	released "github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
@@ -29,21 +28,24 @@ func New(job *software.Job) *Job {
 	return j
 }
 
-// Reader returns the tools that read scripts for a caller of the released API.
-func Reader(t released.Tools) cpython.Tools {
-	tools := cpython.Tools{Cache: t.Cache, Fetch: t.Fetch}
-	if t.Run != nil {
-		tools.Run = func(ctx context.Context, module []byte, args []string, in cpython.Files) ([]byte, error) {
-			return t.Run(ctx, module, args, in)
-		}
-	}
-	return tools
+// tools returns the job's tools for Python.
+func (j *Job) tools() cpython.Tools { return cpython.Tools(j.Python) }
+
+// reader returns the tools that read and check scripts. They are quiet, and use the smallest runtime.
+func (j *Job) reader() cpython.Tools {
+	return cpython.Tools{Cache: j.Python.Cache, Fetch: j.Python.Fetch, Run: j.Python.Run}
 }
+
+// RuntimePath implements software.Scripts.
+func (j *Job) RuntimePath(ctx context.Context) (string, error) { return j.tools().Runtime(ctx) }
+
+// InPackage implements software.Scripts.
+func (j *Job) InPackage(file string) bool { return cpython.InPackage(j.Dir, j.Packages, file) }
 
 // readScript reads a program with its modules, except the provided ones. In an environment, those include the modules in
 // the directories that it adds to sys.path. Callers share the result, and must not change it.
 func (j *Job) readScript(ctx context.Context, p software.Program, provided []string) (*cpython.Script, error) {
-	reader := Reader(j.Python)
+	reader := j.reader()
 	read := func() (*cpython.Script, error) {
 		if p.Module != "" {
 			return reader.Read(ctx, j.Local(p.Root()), p.ModuleFile(), provided)
@@ -59,7 +61,7 @@ func (j *Job) readScript(ctx context.Context, p software.Program, provided []str
 		provided = append(provided, j.Environment.Modules...)
 	}
 	for _, in := range j.Main.Inputs { // a copy would hide the module that lies beside its data
-		if cpython.IsScript(in.Path) {
+		if software.IsScript(in.Path) {
 			provided = append(provided, strings.Split(strings.TrimSuffix(in.Path, ".py"), "/")...)
 		}
 	}
@@ -71,7 +73,7 @@ func (j *Job) readScript(ctx context.Context, p software.Program, provided []str
 
 // facts describes the job's main script. They are zero if it is not in Python. Errors are left for Bundle to report.
 func (j *Job) facts(ctx context.Context) cpython.Facts {
-	if info, err := os.Stat(j.Local(j.Main.Name)); err == nil && info.Mode().IsRegular() && cpython.IsScript(j.Main.Name) {
+	if info, err := os.Stat(j.Local(j.Main.Name)); err == nil && info.Mode().IsRegular() && software.IsScript(j.Main.Name) {
 		if script, err := j.readScript(ctx, j.Main, nil); err == nil {
 			return script.Facts
 		}

@@ -10,7 +10,7 @@ go build -C "$RECIPE/finish" -o "$PWD/finish"
 
 (
 	cd ..
-	echo "python-data.wasm and python-science.wasm contain the software in python-licenses.txt, and the following."
+	echo "python-data.wasm and python-science.wasm contain the software of python.wasm, which sheaf licenses lists, and the following."
 	echo "They are based in part on the work of the FreeType Team and of the Independent JPEG Group."
 	find pandas imaging matplotlib lapack scipy sklearn combine/site/*.dist-info tools/*.dist-info \
 		\( -name site -o -name tests -o -name Tests -o -name doc -o -name wheels \) -prune -o -type f \

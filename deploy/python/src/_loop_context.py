@@ -19,6 +19,10 @@ class TimeoutError(ProcessError):
     pass
 
 
+class ForkProcess(Process):
+    _method = "fork"
+
+
 class SpawnProcess(Process):
     _method = "spawn"
 
@@ -28,7 +32,8 @@ class BaseContext:
 
     Process, ProcessError, TimeoutError = Process, ProcessError, TimeoutError
     Queue = SimpleQueue = JoinableQueue = shared.Queue
-    Semaphore = BoundedSemaphore = shared.Semaphore
+    Semaphore = shared.Semaphore
+    BoundedSemaphore = shared.BoundedSemaphore
     Value = RawValue = shared.Value
     Array = RawArray = shared.Array
     Lock, RLock, Event, Manager = shared.Lock, shared.RLock, shared.Event, shared.Manager
@@ -86,6 +91,7 @@ class DefaultContext(BaseContext):
 
 class ForkContext(BaseContext):
     _method = "fork"
+    Process = ForkProcess
 
 
 class SpawnContext(BaseContext):

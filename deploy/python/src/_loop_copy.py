@@ -21,8 +21,8 @@ def _kept(index: int) -> Any:
 class _Pickler(pickle.Pickler):
     """Passes code by reference, because functions sent by cluster.map cannot be imported by name."""
 
-    def __init__(self, file: Any, kept: list[Any], **options: Any) -> None:
-        super().__init__(file, **options)
+    def __init__(self, file: Any, kept: list[Any]) -> None:
+        super().__init__(file)
         self.kept = kept
 
     def reducer_override(self, value: Any) -> Any:
@@ -61,11 +61,37 @@ class _Checksum:
         self.value = zlib.crc32(pickle.PickleBuffer(data).raw(), self.value)
 
 
-def checksum(value: Any) -> int | None:
-    """Returns a checksum of a value's contents, or None if it cannot be pickled."""
-    result = _Checksum()
+class _FlatPickler(pickle.Pickler):
+    """Sets each instance aside, so that neither a long chain of them nor one that cannot be pickled stops it."""
+
+    def __init__(self, file: Any) -> None:
+        super().__init__(file, protocol=5)
+        self.instances: list[Any] = []
+
+    def reducer_override(self, value: Any) -> Any:
+        if value is _kept:
+            return NotImplemented
+        if not isinstance(value, (CODE, Shared)):
+            self.instances.append(value)
+        return _kept, (len(self.instances),)
+
+
+def _contents(instance: Any) -> Any:
     try:
-        _Pickler(result, [], protocol=5).dump(value)
+        reduced = instance.__reduce_ex__(5)
     except Exception:  # noqa: BLE001 - a class may refuse with any exception
+        return getattr(instance, "__dict__", None)
+    return reduced[:3], [list(items or ()) for items in reduced[3:5]]
+
+
+def checksum(value: Any) -> int | None:
+    """Returns a checksum of a value's contents, or None if its containers are nested too deeply."""
+    result = _Checksum()
+    pickler = _FlatPickler(result)
+    try:
+        pickler.dump(value)
+        for instance in pickler.instances:
+            pickler.dump(_contents(instance))
+    except RecursionError:
         return None
     return result.value

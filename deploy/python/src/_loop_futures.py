@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from _loop_pool import Function, Worker, call_each, chunks
-from _loop_process import SANDBOX_ERRORS, check_shared
+from _loop_process import SANDBOX_ERRORS, check_shared, scheduler
 
 
 class BrokenProcessPool(BrokenExecutor):
@@ -42,7 +42,10 @@ class _Executor(Executor):
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
         self._check_shared()
-        self._shutdown, self._worker = True, None
+        if wait and self._worker:
+            scheduler.mark_joined(self._worker.process)
+        self._shutdown = True
+        self._worker = None
 
     def _check_shared(self) -> None:
         if self._worker:

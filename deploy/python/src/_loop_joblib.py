@@ -54,21 +54,27 @@ class Parallel:
 
     def _method(self) -> str:
         backend = self._settings.get("backend", "threading" if self._settings.get("prefer") == "threads" else "loky")
-        if self.n_jobs == 1 or backend in ("threading", "sequential") or self._settings.get("require") == "sharedmem":
+        if self.n_jobs == 1 or backend == "sequential":
+            return "sequential"
+        if backend == "threading" or self._settings.get("require") == "sharedmem":
             return "thread"
         if any(process._method == "loky" for process in scheduler.running) and "backend" not in self._settings:
             return "thread"  # as joblib does for nested loops
         return "fork" if backend == "multiprocessing" else "loky"
 
     def __call__(self, iterable: Iterable[Any]) -> Any:
-        worker = Worker(self._method(), self._settings.get("initializer"), self._settings.get("initargs", ()))
-
-        def results() -> Iterator[Any]:
+        def call_in(worker: Worker) -> Iterator[Any]:
             for function, args, kwargs in iterable:
                 yield worker.call(function, *args, **kwargs)
             check_shared(worker.memory)
 
-        return list(results()) if self.return_as == "list" else results()
+        method = self._method()
+        results: Iterator[Any]
+        if method == "sequential":
+            results = (function(*args, **kwargs) for function, args, kwargs in iterable)
+        else:
+            results = call_in(Worker(method, self._settings.get("initializer"), self._settings.get("initargs", ())))
+        return list(results) if self.return_as == "list" else results
 
     def __enter__(self) -> Self:
         return self

@@ -7,35 +7,49 @@ this preserves their identity and all references between them.
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, NamedTuple
 
 from _loop_copy import checksum
-from _loop_places import Place, of_code, of_data
+from _loop_places import Place, of_code, of_data, of_process
 from _loop_random import exchange_states, worker_states
 
+Key = tuple[int, str]
 
-class Memory:
-    """One worker's memory. The method is a start method of multiprocessing, or joblib's "loky"."""
+NO_CHECKSUM = -1  # differs from that of any value
 
-    def __init__(self, method: str) -> None:
-        self.method = method
-        self.random = worker_states(forked=method == "fork")
-        script = vars(sys.modules["__main__"]) if method == "fork" else {}
-        self.at_fork = {(id(script), name): value for name, value in script.items()}
-        self.places: dict[tuple[int, str], Place] = {}
-        self.saved: dict[tuple[int, str], Any] = {}
-        self.sent_again: set[tuple[int, str]] = set()  # loky sends the script's variables again with each call
+
+class Large(NamedTuple):
+    """A value that a worker shares with its parent."""
+
+    name: str
+    value: Any
+    checksum: int | None
+
+
+class Snapshot:
+    """The contents of all that some values can reach. A large value has only a checksum."""
+
+    def __init__(self, earlier: "Snapshot | None" = None) -> None:
+        self.earlier = earlier  # its contents take precedence over the present ones
+        self.places: dict[Key, Place] = {}
+        self.saved: dict[Key, Any] = {}
+        self.in_script: set[Key] = set()
         self.code: dict[int, Any] = {}
-        self.large: dict[tuple[int, str], tuple[Any, int | None]] = {}  # shared values and their checksums, by ID and name
-        self.runs = self.checked_runs = 0
+        self.large: dict[int, Large] = {}  # by the value's ID
+        self.small: dict[int, Any] = {}
 
     def include(self, values: Iterable[Any]) -> None:
-        """Takes a snapshot of everything that the values can reach and that the worker does not have yet."""
+        """Adds everything that the values can reach and that the snapshot does not have yet."""
         pending = [("", "an argument", value) for value in values if id(value) not in self.code]
         for module, name, value in pending:
-            places, found = of_data(value)
-            if places is None and (id(value), name) not in self.large:
-                self.large[id(value), name] = value, checksum(value)
+            places, found = of_data(value, self._read)
+            if self.earlier and id(value) in self.earlier.large:
+                self.large.setdefault(id(value), self.earlier.large[id(value)]._replace(name=name))
+            elif places is None and id(value) not in self.large:
+                has_grown = bool(self.earlier and id(value) in self.earlier.small)
+                self.large[id(value)] = Large(name, value, NO_CHECKSUM if has_grown else checksum(value))
+            elif places:
+                self.small[id(value)] = value
             for place in places or ():
                 self._add(module, place)
             for code in found:
@@ -45,16 +59,32 @@ class Memory:
                         if self._add(home, place):
                             pending.append((home, variable, self.saved[place.key]))
 
+    def _read(self, place: Place) -> Any:
+        source = self.earlier.saved if self.earlier else {}
+        return source[place.key] if place.key in source else place.read()
+
     def _add(self, module: str, place: Place) -> bool:
         if place.key in self.places:
             return False
         self.places[place.key] = place
-        self.saved[place.key] = self.at_fork.get(place.key, place.read())
-        if self.method == "loky" and module == "__main__":
-            self.sent_again.add(place.key)
+        self.saved[place.key] = self._read(place)
+        if module == "__main__":
+            self.in_script.add(place.key)
         return True
 
-    def _exchange(self, skipped: Iterable[tuple[int, str]]) -> None:
+
+class Memory(Snapshot):
+    """One worker's memory. The method is a start method of multiprocessing, or joblib's "loky"."""
+
+    def __init__(self, method: str, earlier: Snapshot | None = None) -> None:
+        super().__init__(earlier)
+        self.method = method
+        self.random = worker_states(forked=method == "fork")
+        self.runs = 0
+        for place in of_process():
+            self._add("", place)
+
+    def _exchange(self, skipped: Iterable[Key]) -> None:
         contents, self.saved = self.saved, {key: place.read() for key, place in self.places.items()}
         for key in skipped:
             del contents[key]
@@ -65,14 +95,15 @@ class Memory:
     @contextmanager
     def entered(self) -> Iterator[None]:
         self.runs += 1
-        self._exchange(self.sent_again)
+        self._exchange(self.in_script if self.method == "loky" else ())  # loky sends those again with each call
         try:
             yield
         finally:
             self._exchange(())
 
-    def changed(self) -> str:
-        """Returns the name of a large value that has changed since the worker got it, if there is one."""
-        unchecked, self.checked_runs = self.runs > self.checked_runs, self.runs
-        changed = (name for (_, name), (value, before) in self.large.items() if checksum(value) != before)
-        return next(changed, "") if unchecked else ""
+
+def of_script() -> Snapshot:
+    """Returns what a forked worker inherits. The script may change it before the first call that reaches it."""
+    snapshot = Snapshot()
+    snapshot.include([sys.modules["__main__"]])
+    return snapshot

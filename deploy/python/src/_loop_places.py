@@ -3,10 +3,13 @@
 import array
 import gc
 import operator
+import os
 import random
 import sys
+import warnings
 from collections import OrderedDict, deque
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from functools import cached_property, partial
 from types import BuiltinMethodType, CodeType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import Any, NamedTuple
@@ -29,6 +32,9 @@ class Place(NamedTuple):
     key: tuple[int, str]
     read: Callable[[], Any]
     write: Callable[[Any], object]
+
+
+Reader = Callable[[Place], Any]
 
 
 def _origin(module: str | None) -> str:
@@ -94,7 +100,28 @@ def _container(value: Any) -> Place:
     return Place((id(value), ""), read, write)
 
 
-def _of_numpy(value: Any) -> tuple[list[Place], list[Any]]:
+def _change_directory(path: str) -> None:
+    with suppress(FileNotFoundError):  # a worker may end a call in a temporary directory
+        os.chdir(path)
+
+
+def _set_filters(filters: list[Any]) -> None:
+    if filters != warnings.filters:
+        warnings.resetwarnings()
+        vars(warnings)["filters"].extend(filters)
+
+
+def of_process() -> list[Place]:
+    """Returns the settings that each process has to itself, apart from those in context variables."""
+    return [
+        Place((id(os), "directory"), os.getcwd, _change_directory),
+        Place((id(warnings), "filters"), lambda: list(warnings.filters), _set_filters),
+        _container(vars(os.environ)["_data"]),
+        _container(sys.path),
+    ]
+
+
+def _of_numpy(value: Any, read: Reader) -> tuple[list[Place], list[Any]]:
     numpy, generators = sys.modules["numpy"], sys.modules.get("numpy.random")
     key = id(value), ""
     if isinstance(value, numpy.ndarray):
@@ -103,7 +130,7 @@ def _of_numpy(value: Any) -> tuple[list[Place], list[Any]]:
         if isinstance(getattr(value.base, "obj", value.base), Shared):
             return [], []
         place = Place(key, value.copy, lambda saved: value.flags.writeable and numpy.copyto(value, saved))
-        return [place], list(value.flat) if value.dtype == object else []
+        return [place], list(read(place).flat) if value.dtype == object else []
     if isinstance(value, numpy.vectorize):
         return [], [value.pyfunc]
     if generators and isinstance(value, generators.Generator):
@@ -115,13 +142,13 @@ def _of_numpy(value: Any) -> tuple[list[Place], list[Any]]:
     return [], []
 
 
-def _of_object(value: Any) -> tuple[list[Place], list[Any]]:
+def _of_object(value: Any, read: Reader) -> tuple[list[Place], list[Any]]:
     """Returns an object's own places, and the objects that it holds."""
     kind, key = type(value), (id(value), "")
-    places, parts = _of_numpy(value) if "numpy" in sys.modules else ([], [])
+    places, parts = _of_numpy(value, read) if "numpy" in sys.modules else ([], [])
     if isinstance(value, (list, dict, set, deque)):
         places.append(_container(value))
-        parts += places[-1].read()
+        parts += read(places[-1])
     elif isinstance(value, (tuple, frozenset, WRAPPERS)):
         parts += gc.get_referents(value)
     elif isinstance(value, (bytearray, array.array)):
@@ -132,7 +159,7 @@ def _of_object(value: Any) -> tuple[list[Place], list[Any]]:
         members = [member for cls in kind.__mro__ if "__slots__" in vars(cls) for member in vars(cls).values()]
         slots = [_slot(value, member) for member in members if isinstance(member, MemberDescriptorType)]
         places += slots
-        parts += [kind, getattr(value, "__dict__", None), *(slot.read() for slot in slots)]
+        parts += [kind, getattr(value, "__dict__", None), *map(read, slots)]
     return places, parts
 
 
@@ -144,8 +171,11 @@ def _weight(value: Any) -> int:
     return 0
 
 
-def of_data(root: Any) -> tuple[list[Place] | None, list[Any]]:
-    """Returns the places in a value, or None if it is too large, and the code that it refers to."""
+def of_data(root: Any, read: Reader) -> tuple[list[Place] | None, list[Any]]:
+    """Returns the places in a value, or None if it is too large, and the code that it refers to.
+
+    It follows the contents that `read` returns, which may be earlier ones.
+    """
     places, code, seen, weight = [], [], set(), 0
     values = [root]
     for value in values:
@@ -158,7 +188,7 @@ def of_data(root: Any) -> tuple[list[Place] | None, list[Any]]:
         weight += OBJECT_WEIGHT + _weight(value)
         if weight > MAX_WEIGHT:
             return None, code
-        own, parts = _of_object(value)
+        own, parts = _of_object(value, read)
         places += own
         values += parts
     return places, code

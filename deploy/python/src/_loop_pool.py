@@ -6,8 +6,9 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import Any, Self
 
+import _loop_threads
 from _loop_copy import copy, copy_with_code
-from _loop_memory import Memory
+from _loop_memory import Memory, of_script
 from _loop_process import SANDBOX_ERRORS, Process, check_shared, scheduler
 
 Function = Callable[..., Any]
@@ -21,33 +22,38 @@ class Worker:
     ) -> None:
         self.method = method or scheduler.method or "fork"
         self.initializer, self.initargs, self.lifetime = initializer, tuple(initargs), lifetime
-        self._start()
+        if self.method == "thread":
+            _loop_threads.install()
+        self._start(needs_snapshot=True)
 
-    def _start(self) -> None:
+    def _start(self, needs_snapshot: bool) -> None:
         self.calls = 0
-        self.process = Process(daemon=True)._begin()
+        self.process = Process(daemon=True)._begin(self.method)
         self.process.name = f"{self.method.title()}PoolWorker-{self.process._number}"
         self.process._method = self.method
-        self.memory = None if self.method == "thread" else Memory(self.method)
+        inherited = of_script() if self.method == "fork" and needs_snapshot else None
+        self.memory = None if self.method == "thread" else Memory(self.method, inherited)
         if self.initializer:
             if self.memory:
                 self.memory.include([self.initializer, *self.initargs])
-            with scheduler.switched(self.process, self.memory):
-                self.initializer(*self.initargs)
+            scheduler.call_in(self.process, self.memory, partial(self.initializer, *self.initargs))
 
     def call(self, function: Function, /, *args: Any, **kwargs: Any) -> Any:
         if self.calls == self.lifetime:
             check_shared(self.memory)
-            self._start()
+            self._start(needs_snapshot=self.lifetime != 1)  # otherwise it ends before the parent can change anything
         self.calls += 1
         if self.memory and not self.initializer:
             self.process._pid_offset += 1000  # as if another worker took each call, which may seed with the ID
         if self.memory:
             (function, args, kwargs), code = copy_with_code((function, args, kwargs))
             self.memory.include(code)
-        with scheduler.switched(self.process, self.memory):
+
+        def run() -> Any:
             result = function(*args, **kwargs)
             return copy(result) if self.memory else result
+
+        return scheduler.call_in(self.process, self.memory, run)
 
 
 def chunks(items: Iterable[Any], size: int) -> Iterator[list[Any]]:
@@ -100,18 +106,30 @@ ApplyResult = MapResult = AsyncResult
 
 
 class IMapIterator:
-    """Runs chunks on demand, since the input may be endless. Pool.join runs the rest."""
+    """Runs chunks on demand, since the input may be endless. A wait may run more of them, and Pool.join runs the rest."""
 
     def __init__(self, pending: Iterator[AsyncResult]) -> None:
         self._pending = pending
+        self._results: deque[AsyncResult] = deque()
         self._items: deque[Any] = deque()
+        scheduler.lazy[self._advance] = None
+
+    def _advance(self) -> bool:
+        """Runs the next chunk, and reports whether there was one."""
+        scheduler.lazy.pop(self._advance, None)  # the input may itself wait for something
+        if result := next(self._pending, None):
+            self._results.append(result)
+            scheduler.lazy[self._advance] = None
+        return result is not None
 
     def __iter__(self) -> Self:
         return self
 
     def next(self, timeout: float | None = None) -> Any:
         if not self._items:
-            self._items.extend(next(self._pending).get())
+            if not self._results and not self._advance():
+                raise StopIteration
+            self._items.extend(self._results.popleft().get())
         return self._items.popleft()
 
     __next__ = next
@@ -139,7 +157,12 @@ class Pool:
 
     def _run(self, func: Function, calls: Iterable[Any], size: int) -> Iterator[AsyncResult]:
         self._check_running()
-        return (AsyncResult(partial(self._worker.call, call_each, func, chunk)) for chunk in chunks(calls, size))
+        return self._results(func, chunks(calls, size))
+
+    def _results(self, func: Function, pending: Iterator[list[Any]]) -> Iterator[AsyncResult]:
+        for chunk in pending:
+            yield AsyncResult(partial(self._worker.call, call_each, func, chunk))
+        check_shared(self._worker.memory)
 
     def apply(self, func: Function, args: Iterable[Any] = (), kwds: dict[str, Any] | None = None) -> Any:
         return self.apply_async(func, args, kwds).get()
@@ -175,7 +198,6 @@ class Pool:
         calls = list(iterable)
         # The calls of a chunk share one copy of their arguments, so chunks must have the same size as in CPython.
         results = list(self._run(func, calls, chunksize or -(-len(calls) // (4 * self._processes)) or 1))
-        check_shared(self._worker.memory)
         return AsyncResult(lambda: [value for result in results for value in result.get()], callback, error_callback)
 
     def imap(self, func: Function, iterable: Iterable[Any], chunksize: int = 1) -> IMapIterator:
@@ -185,19 +207,23 @@ class Pool:
     imap_unordered = imap
 
     def close(self) -> None:
+        check_shared(self._worker.memory)
         self._closed = True
 
     def terminate(self) -> None:
-        check_shared(self._worker.memory)
-        self._closed = True
+        self.close()
+        for iterator in self._iterators:
+            scheduler.lazy.pop(iterator._advance, None)
         self._iterators.clear()
+        scheduler.mark_joined(self._worker.process)
 
     def join(self) -> None:
         if not self._closed:
             raise ValueError("Pool is still running")
         for iterator in self._iterators:
-            iterator._pending = iter(list(iterator._pending))
+            iterator._results.extend(iterator._pending)
         check_shared(self._worker.memory)
+        scheduler.mark_joined(self._worker.process)
 
     def __enter__(self) -> Self:
         self._check_running()

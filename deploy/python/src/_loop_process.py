@@ -1,19 +1,23 @@
 """multiprocessing.Process for one core: a process runs from start to finish when another first waits for it."""
 
 import atexit
+import contextvars
 import itertools
 import os
 import sys
 import time
 import traceback
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, nullcontext
+from collections.abc import Callable, Iterable
+from contextlib import nullcontext
 from typing import Any, NoReturn
+from weakref import WeakKeyDictionary
 
+from _loop_copy import checksum
 from _loop_memory import Memory
 
 # Polling counts as endless after this many polls without progress. A poll that follows a sleep counts a thousand times.
 MAX_POLLS = 5_000_000
+MAX_CHUNKS = 10_000  # of an imap, in one wait with a timeout; its input may be endless
 
 # These may come from the sandbox's limits. The script does not expect them, so they must not stay in a worker.
 SANDBOX_ERRORS = (ImportError, MemoryError, RecursionError)
@@ -35,49 +39,63 @@ def fail(fact: str) -> NoReturn:
 
 def check_shared(memory: Memory | None) -> None:
     """Ends the task if a worker and its parent may have seen each other's changes."""
-    if memory and (name := memory.changed()):
-        fail(f"{name} changed while a worker had it, and is too large to keep separate")
+    if memory is None or memory not in scheduler.unchecked:
+        return
+    del scheduler.unchecked[memory]
+    for large in memory.large.values():
+        if large.checksum is None:
+            fail(f"{large.name} is too large and too deeply nested to share with a worker")
+        if large.checksum != checksum(large.value):
+            fail(f"{large.name} changed while a worker had it, and is too large to keep separate")
+
+
+def _new_context(method: str) -> contextvars.Context:
+    """Returns a worker's context variables, which hold the settings of numpy and decimal."""
+    if method in ("thread", "loky"):
+        return contextvars.Context()
+    context = contextvars.copy_context()
+    if decimal := sys.modules.get("decimal"):
+        context.run(decimal.setcontext, decimal.getcontext().copy())
+    return context
+
+
+Call = tuple["Process", int]  # the calls of a pool are numbered, because natively they may run at the same time
 
 
 class Scheduler:
     def __init__(self) -> None:
         self.started: dict[Process, Memory] = {}  # these have not run yet
         self.running: list[Process] = []
+        self.unchecked: dict[Memory, None] = {}  # these have run since their large values were checked
+        self.lazy: dict[Callable[[], object], None] = {}  # each runs one more chunk of an imap
+        self.timeouts: WeakKeyDictionary[object, set[Call]] = WeakKeyDictionary()  # who gave up waiting for what
+        self.holders: WeakKeyDictionary[object, set[Process]] = WeakKeyDictionary()  # who has each end of a pipe open
         self.numbers = itertools.count()
         self.method: str | None = None
         self.locks_held = 0
         self.polls = 0
         self.polled_at = 0.0
 
-    @contextmanager
-    def switched(self, process: "Process", memory: Memory | None) -> Iterator[None]:
+    def call_in(self, process: "Process", memory: Memory | None, function: Callable[[], Any]) -> Any:
+        """Calls a function as another process or thread."""
         self.polls = 0
+        context = contextvars.copy_context() if process in self.running else process._context_variables
+        process._calls += 1
         self.running.append(process)
         try:
             with memory.entered() if memory else nullcontext():
-                yield
+                return context.run(function)
         finally:
             self.running.pop()
-            if memory and memory.runs.bit_count() == 1:  # checksums are too slow for every run
-                check_shared(memory)
+            if memory and memory.large:
+                self.unchecked[memory] = None
+                if memory.runs.bit_count() == 1:  # checksums are too slow for every run
+                    check_shared(memory)
 
     def run(self, process: "Process") -> None:
-        if process not in self.started:
-            return
-        with self.switched(process, self.started.pop(process)):
-            try:
-                process.run()
-                code = 0
-            except SystemExit as error:
-                code = error.code if isinstance(error.code, int) else int(error.code is not None)
-                if isinstance(error.code, str):
-                    print(error.code, file=sys.stderr)
-            except SANDBOX_ERRORS:
-                raise
-            except Exception:  # noqa: BLE001 - it ends only this process
-                print(f"Process {process.name}:", traceback.format_exc(), sep="\n", end="", file=sys.stderr)
-                code = 1
-        process._exitcode = code
+        if process in self.started:
+            process._exitcode = self.call_in(process, self.started.pop(process), process._run_to_exit)
+            process._args = ()  # they may include a pipe, which `holders` would otherwise keep alive
 
     def poll(self) -> None:
         """Precedes each look at shared state. It lets started processes run, and ends a task that polls forever."""
@@ -89,23 +107,51 @@ class Scheduler:
         if self.polls > MAX_POLLS:
             fail("this loop is waiting for a change that cannot happen")
 
-    def wait(self, ready: Callable[[], object], timeout: float | None) -> bool:
-        """Runs started processes until a condition holds, and reports whether it does."""
-        while not ready() and self.started and not (timeout == 0 and self.running):
-            self.run(next(iter(self.started)))
-        if ready():
-            return True
-        if timeout is None:
-            fail("this call would wait forever")
-        time.sleep(max(timeout, 0))
-        self.poll()
-        return False
+    def wait(self, ready: Callable[[], object], timeout: float | None, subject: object = None) -> bool:
+        """Runs other work until a condition holds, and reports whether it does.
+
+        A worker's timeout is provisional, since its parent cannot run meanwhile: see `change`.
+        """
+        chunks = 0
+        while not ready():
+            if self.started and not (timeout == 0 and self.running):
+                self.run(next(iter(self.started)))
+            elif self.lazy and timeout != 0 and not self.running:
+                chunks += 1
+                if timeout is not None and chunks > MAX_CHUNKS:
+                    fail("this wait cannot time out while imap has so much to do")
+                next(iter(self.lazy))()
+            elif timeout is None:
+                fail("this call would wait forever")
+            else:
+                if subject and timeout > 0 and self.running:
+                    self.timeouts.setdefault(subject, set()).update(self._current_call())
+                time.sleep(max(timeout, 0))
+                self.poll()
+                return False
+        return True
+
+    def _current_call(self) -> set[Call]:
+        return {(process, process._calls) for process in self.running[-1:]}
+
+    def change(self, subject: object) -> None:
+        """Precedes whatever ends a wait for the subject. It ends the task if a worker might still be waiting natively."""
+        if calls := self.timeouts.get(subject):
+            calls -= {call for call in calls if call[0]._joined}
+            if calls - self._current_call():
+                fail("a worker has already timed out waiting for this")
+
+    def mark_joined(self, process: "Process") -> None:
+        """Notes that the script has waited for a worker's end, so that nothing it does now could have reached it."""
+        process._joined |= not self.running
 
     def finish(self) -> None:
-        """Runs the processes that the script never waited for."""
+        """Runs the processes that the script never waited for, and checks the pools that it never closed."""
         try:
             while waiting := [process for process in self.started if not process.daemon]:
                 self.run(waiting[0])
+            for memory in list(self.unchecked):
+                check_shared(memory)
         except Exception:  # noqa: BLE001 - atexit would ignore it
             traceback.print_exc()
             os._exit(1)
@@ -117,6 +163,8 @@ atexit.register(scheduler.finish)
 
 class Process:
     _method: str | None = None
+    _calls = 0
+    _joined = False
 
     def __init__(
         self,
@@ -142,18 +190,38 @@ class Process:
 
     ident = pid
 
-    def _begin(self) -> "Process":
+    def _begin(self, method: str) -> "Process":
         assert self.pid is None, "cannot start a process twice"
         self._begun = True
+        self._context_variables = _new_context(method)
+        self._forked = method == "fork"
+        for holders in scheduler.holders.values():
+            if method != "thread" and current_process() in holders:
+                holders.add(self)
         return self
 
     def run(self) -> None:
         if self._target:
             self._target(*self._args, **self._kwargs)
 
+    def _run_to_exit(self) -> int:
+        try:
+            self.run()
+        except SystemExit as error:
+            if isinstance(error.code, str):
+                print(error.code, file=sys.stderr)
+            return error.code if isinstance(error.code, int) else int(error.code is not None)
+        except SANDBOX_ERRORS:
+            raise
+        except Exception:  # noqa: BLE001 - it ends only this process
+            print(f"Process {self.name}:", traceback.format_exc(), sep="\n", end="", file=sys.stderr)
+            return 1
+        return 0
+
     def start(self) -> None:
-        self._begin()
-        memory = Memory(self._method or scheduler.method or "fork")
+        method = self._method or scheduler.method or "fork"
+        self._begin(method)
+        memory = Memory(method)
         memory.include([self, self._target, *self._args, *self._kwargs.values()])
         scheduler.started[self] = memory
 
@@ -161,6 +229,8 @@ class Process:
         assert self.pid is not None, "can only join a started process"
         scheduler.run(self)
         scheduler.wait(lambda: self._exitcode is not None, timeout)
+        if timeout is None:
+            scheduler.mark_joined(self)
 
     @property
     def exitcode(self) -> int | None:
@@ -194,6 +264,6 @@ def active_children() -> list[Process]:
 
 
 _task_pid = os.getpid
-_main = Process(name="MainProcess")._begin()
+_main = Process(name="MainProcess")._begin("thread")
 # Workers often seed their generators, or name their files, with their process ID.
 vars(os)["getpid"] = lambda: current_process().pid

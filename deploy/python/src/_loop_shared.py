@@ -9,7 +9,7 @@ from types import SimpleNamespace
 from typing import Any, Self
 
 from _loop_copy import Shared, copy
-from _loop_process import current_process, fail, scheduler
+from _loop_process import current_process, scheduler
 
 
 class _Resource(Shared):
@@ -22,34 +22,35 @@ class _Resource(Shared):
         return self
 
     def __exit__(self, *_: object) -> None:
-        pass
+        self.close()
 
 
 class Queue(_Resource):
-    """A blocking put ignores maxsize, because the consumer may not run until later."""
+    """A put that may block forever ignores maxsize, because the consumer may not run until later."""
 
     def __init__(self, maxsize: int = 0) -> None:
         self._items: deque[Any] = deque()
         self._maxsize = maxsize
         self._unfinished = 0
-        self._abandoned_at = 0  # how many workers were running when one of them timed out
+        self._room = Shared()  # what a put waits for
 
     def __class_getitem__(cls, item: object) -> type:
         return cls
 
     def put(self, obj: Any, block: bool = True, timeout: float | None = None) -> None:
-        if len(scheduler.running) < self._abandoned_at:
-            fail("a worker has already timed out waiting for this queue")
-        if not block and self.full():
+        limit = timeout if block else 0
+        if limit is not None and not scheduler.wait(
+            lambda: not 0 < self._maxsize <= len(self._items), limit, self._room
+        ):
             raise queue.Full
+        scheduler.change(self)
         self._items.append(copy(obj))
         self._unfinished += 1
 
     def get(self, block: bool = True, timeout: float | None = None) -> Any:
-        if not scheduler.wait(lambda: self._items, timeout if block else 0):
-            if block:
-                self._abandoned_at = len(scheduler.running)
+        if not scheduler.wait(lambda: self._items, timeout if block else 0, self):
             raise queue.Empty
+        scheduler.change(self._room)
         scheduler.polls = 0
         return self._items.popleft()
 
@@ -79,10 +80,32 @@ class Queue(_Resource):
 class Connection(_Resource):
     def __init__(self, incoming: Queue, outgoing: Queue) -> None:
         self._incoming = incoming
-        self.recv, self.send = incoming.get, outgoing.put
+        self._outgoing = outgoing
+        self.send = outgoing.put
+        scheduler.holders[outgoing] = {current_process()}
+
+    def _at_end(self) -> bool:
+        """Reports whether every process has closed the other end. Only a fork gives the reader itself a copy of it."""
+        if scheduler.started:  # one of them may have been sent that end
+            return False
+        me = current_process()
+        holders = scheduler.holders[self._incoming] - ({me} if me in scheduler.running and not me._forked else set())
+        return all(process._joined or process._exitcode is not None for process in holders)
 
     def poll(self, timeout: float | None = 0) -> bool:
-        return scheduler.wait(lambda: self._incoming._items, timeout)
+        return scheduler.wait(lambda: self._incoming._items or self._at_end(), timeout, self._incoming)
+
+    def recv(self) -> Any:
+        self.poll(None)
+        if not self._incoming._items:
+            raise EOFError
+        return self._incoming.get()
+
+    def close(self) -> None:
+        holders = scheduler.holders[self._outgoing]
+        holders.discard(current_process())
+        if not any(process._forked for process in holders):
+            scheduler.change(self._outgoing)
 
 
 def Pipe(duplex: bool = True) -> tuple[Connection, Connection]:
@@ -95,11 +118,12 @@ class Semaphore(Shared):
         self._value = value
 
     def acquire(self, block: bool = True, timeout: float | None = None) -> bool:
-        acquired = scheduler.wait(lambda: self._value > 0, timeout if block else 0)
+        acquired = scheduler.wait(lambda: self._value > 0, timeout if block else 0, self)
         self._value -= acquired
         return acquired
 
     def release(self) -> None:
+        scheduler.change(self)
         self._value += 1
 
     def __enter__(self) -> bool:
@@ -107,6 +131,17 @@ class Semaphore(Shared):
 
     def __exit__(self, *_: object) -> None:
         self.release()
+
+
+class BoundedSemaphore(Semaphore):
+    def __init__(self, value: int = 1) -> None:
+        super().__init__(value)
+        self._bound = value
+
+    def release(self) -> None:
+        if not scheduler.wait(lambda: self._value < self._bound, 0):
+            raise ValueError("semaphore or lock released too many times")
+        super().release()
 
 
 class Lock(Semaphore):
@@ -139,6 +174,7 @@ class Event(Shared):
 
     def set(self) -> None:
         scheduler.poll()  # a worker that runs until this event must not find it set from the start
+        scheduler.change(self)
         self._flag = True
 
     def clear(self) -> None:
@@ -149,7 +185,7 @@ class Event(Shared):
         return self._flag
 
     def wait(self, timeout: float | None = None) -> bool:
-        return scheduler.wait(lambda: self._flag, timeout)
+        return scheduler.wait(lambda: self._flag, timeout, self)
 
 
 class _Synchronized(Shared):
@@ -240,7 +276,8 @@ class _Collection(_Proxy):
         return partial(self._call, name)
 
     def __iter__(self) -> Iterator[Any]:
-        yield from self._getvalue()
+        scheduler.poll()
+        yield from map(copy, self._subject)
 
     def __add__(self, items: Any) -> Any:
         return self._call("__add__", items)
@@ -274,7 +311,8 @@ class _ManagedValue(_Namespace):
 
 class Manager(_Resource):
     Queue = JoinableQueue = Queue
-    Semaphore = BoundedSemaphore = Semaphore
+    Semaphore = Semaphore
+    BoundedSemaphore = BoundedSemaphore
     Lock, RLock, Event, Array, Value = Lock, RLock, Event, Array, _ManagedValue
     list = partial(_Collection, list)
     dict = partial(_Collection, dict)

@@ -1,15 +1,16 @@
 """Stands in for numba. Decorated functions run as plain Python, but with numba's arithmetic and random numbers."""
 
-import dis
+import builtins
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from functools import partial, wraps
-from types import CodeType, FunctionType, ModuleType, SimpleNamespace
+from types import FunctionType, ModuleType
 from typing import Any, NoReturn, Self
 
 import numpy as np
 from _numba_arithmetic import marked
-from _numba_random import enter, entered, leave, suspended
+from _numba_builtins import BUILTINS
+from _numba_variables import declare, enter, entered, leave, suspended
 
 Function = Callable[..., Any]
 
@@ -18,9 +19,6 @@ NUMBERS = """int8 int16 int32 int64 uint8 uint16 uint32 uint64 intc intp uintp i
     complex128 bool_ b1 i1 i2 i4 i8 u1 u2 u4 u8 f4 f8 c8 c16"""
 OTHER_TYPES = "void none optional unicode_type string Array Tuple UniTuple ListType DictType"
 CO_GENERATOR = 0x20  # inspect is slow to import
-
-_state = SimpleNamespace(inside=False)  # a decorated function is running
-_constants: dict[Function, dict[str, Any]] = {}  # the stamps of global variables at each function's first call
 
 
 class Type:
@@ -71,7 +69,11 @@ def _signatures(given: Any) -> list[Signature]:
 def _compiled(function: Function, checks_division: bool) -> Function:
     """Returns a copy of a function that computes as numba does."""
     code = marked(function.__code__, checks_division)
-    copy = FunctionType(code, function.__globals__, None, function.__defaults__, function.__closure__)
+    scope = function.__globals__
+    original = scope.get("__builtins__", builtins)
+    scope["__builtins__"] = BUILTINS  # a function keeps those that it was created with
+    copy = FunctionType(code, scope, None, function.__defaults__, function.__closure__)
+    scope["__builtins__"] = original
     copy.__kwdefaults__ = function.__kwdefaults__
     return copy
 
@@ -82,35 +84,6 @@ def _returned(value: Any) -> Any:
     if isinstance(value, int) and not -(2**63) <= value < 2**64:  # only a built-in function can have computed it
         raise OverflowError(f"An integer overflowed, so the result might differ from numba's. {REMEDY}")
     return value.item() if isinstance(value, (np.number, np.bool_)) else value
-
-
-def _stamp(value: Any) -> Any:
-    """Describes a value that numba compiles into the code. It refers to large arrays instead."""
-    if isinstance(value, np.ndarray):
-        return (value.shape, value.tobytes()) if value.nbytes <= 10**6 else id(value)
-    if isinstance(value, tuple):
-        return tuple(map(_stamp, value))
-    return repr(value) if isinstance(value, (int, float, complex, str, np.generic)) else None
-
-
-def _check_constants(function: Function) -> None:
-    """Refuses to run a function if a global variable has changed since its first call."""
-    if function not in _constants:
-        names = {i.argval for i in _instructions(function.__code__) if i.opname == "LOAD_GLOBAL"}
-        _constants[function] = {name: _stamp(function.__globals__.get(name)) for name in sorted(names)}
-    for name, stamp in _constants[function].items():
-        if stamp is not None and stamp != _stamp(function.__globals__.get(name)):
-            raise RuntimeError(
-                f"{name} has changed since {function.__name__} was first called, and numba would still use the old value. "
-                "Pass it as an argument."
-            )
-
-
-def _instructions(code: CodeType) -> Iterator[dis.Instruction]:
-    yield from dis.get_instructions(code)
-    for inner in code.co_consts:
-        if isinstance(inner, CodeType):
-            yield from _instructions(inner)
 
 
 def _typed(function: Function, signature: Signature | None) -> Function:
@@ -125,53 +98,53 @@ def _typed(function: Function, signature: Signature | None) -> Function:
     return typed
 
 
-def _inside(body: Function, function: Function) -> Function:
-    """Returns a wrapper that runs the body without warnings, and the function with numba's random numbers."""
+def _inside(body: Function, function: Function | None) -> Function:
+    """Returns a wrapper that runs the body without warnings, and the function, if any, with numba's variables."""
 
     def call(*args: Any, **kwargs: Any) -> Any:
-        if function not in entered:
-            _check_constants(function)
-            enter(function)
-        if _state.inside:
+        if entered:
+            if function and function not in entered:
+                enter(function, (*args, *kwargs.values()))
             return body(*args, **kwargs)
-        _state.inside = True
         try:
+            if function:
+                enter(function, (*args, *kwargs.values()))
             with np.errstate(all="ignore"):
                 return _returned(body(*args, **kwargs))
         finally:
-            _state.inside = False
             leave()
 
     return call
 
 
-def _stepwise(body: Function, function: Function) -> Function:
+def _stepwise(body: Function, function: Function | None) -> Function:
     """A generator's code runs at each step, and not when it is called."""
-    step, end = _inside(next, function), object()
+    start, step, end = _inside(body, function), _inside(next, function), object()
 
     def call(*args: Any, **kwargs: Any) -> Any:
-        steps = body(*args, **kwargs)
+        steps = start(*args, **kwargs)
         while (value := step(steps, end)) is not end:
             yield value
 
     return call
 
 
-def _plain(function: Function, signature: Signature | None, options: dict[str, object]) -> Function:
+def _plain(function: Function, signatures: list[Signature], options: dict[str, object]) -> Function:
     """In numba's object mode, a function is interpreted, and so draws from the script's generators."""
     interpreted = options.get("forceobj")
     body = function if interpreted else _compiled(function, options.get("error_model") != "numpy")
+    declared = None if interpreted else declare(function, is_final=bool(signatures))
+    signature = signatures[0] if len(signatures) == 1 else None
     wrap = _stepwise if function.__code__.co_flags & CO_GENERATOR else _inside
-    call = wraps(function)(wrap(_typed(body, signature), (lambda: None) if interpreted else function))
-    vars(call)["py_func"] = function
+    call = wraps(function)(wrap(_typed(body, signature), declared))
+    vars(call).update(py_func=function, _declared=declared)
     return call
 
 
 def jit(given: Any = None, **options: object) -> Function:
     if options.get("locals"):
         raise NotImplementedError(f"The types of local variables cannot be set: {REMEDY}")
-    signatures = _signatures(given)
-    decorate = partial(_plain, signature=signatures[0] if len(signatures) == 1 else None, options=options)
+    decorate = partial(_plain, signatures=_signatures(given), options=options)
     return decorate(given) if isinstance(given, FunctionType) else decorate
 
 
@@ -180,15 +153,17 @@ def vectorize(given: Any = None, **_: object) -> Function:
 
     def decorate(function: Function) -> Function:
         compiled = _compiled(function, checks_division=False)
+        declared = declare(function, is_final=bool(signatures))
 
         @wraps(function)
         def call(*args: Any) -> Any:
             signature = next((each for each in signatures if each.accepts(args)), signatures[-1] if signatures else None)
             spread, body = np.broadcast(*args), _typed(compiled, signature)
-            results = _inside(lambda: [body(*numbers) for numbers in spread], function)()
+            results = _inside(lambda *_: [body(*numbers) for numbers in spread], declared)(*args)
             _returned(tuple(results))  # only to check for overflows
             return np.array(results, signature.result.dtype if signature else None).reshape(spread.shape)[()]
 
+        vars(call)["_declared"] = declared
         return call
 
     return decorate(given) if isinstance(given, FunctionType) else decorate

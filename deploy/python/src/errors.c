@@ -11,6 +11,7 @@
 
 #include "../patches/numpy-errors.h"
 
+double npy_half_to_double(uint16_t half);
 int feraiseexcept(int which);
 enum { INVALID = 1, DIVISION = 4, OVERFLOW = 8, UNDERFLOW = 16 }; /* as in numpy.sh */
 
@@ -19,7 +20,9 @@ enum {
 	DIVIDES = 2, /* an infinity is a division by zero if an operand is zero */
 	HAS_POLE = 4, /* an infinity is always a division by zero */
 	SHRINKS = 8, /* it can underflow */
-	MATMUL = 16, MATVEC = 32, VECMAT = 64, VECDOT = 128,
+	NEXTAFTER = 16, LOGADDEXP = 32, BASE_2 = 64,
+	BY_VALUE = NEXTAFTER | LOGADDEXP, /* the kinds of the operands do not tell enough */
+	MATMUL = 128, MATVEC = 256, VECMAT = 512, VECDOT = 1024,
 };
 
 static const struct {
@@ -30,7 +33,8 @@ static const struct {
 	{DIVIDES, " floor_divide divmod "},
 	{DIVIDES | SHRINKS, " divide reciprocal power float_power "},
 	{HAS_POLE, " log log2 log10 log1p arctan arctanh "},
-	{SHRINKS, " multiply square exp exp2 ldexp "},
+	{SHRINKS, " multiply square exp exp2 ldexp deg2rad radians "},
+	{SHRINKS | NEXTAFTER, " nextafter "}, {SHRINKS | LOGADDEXP, " logaddexp "}, {SHRINKS | LOGADDEXP | BASE_2, " logaddexp2 "},
 	{MATMUL, " matmul "}, {MATVEC, " matvec "}, {VECMAT, " vecmat "}, {VECDOT, " vecdot "},
 };
 
@@ -89,6 +93,7 @@ static int kind(char type, const void *x)
 	case 'F': return kind_of_pair(kind('f', x) | kind('f', (const float *)x + 1));
 	case 'D': return kind_of_pair(kind('d', x) | kind('d', (const double *)x + 1));
 	case 'G': return kind_of_pair(kind('g', x) | kind('g', (const long double *)x + 1));
+	case 'm': return *(const int64_t *)x == INT64_MIN ? NO_NUMBER : *(const int64_t *)x == 0 ? ZERO : NORMAL; /* NaT is the minimum */
 	default: return NORMAL;
 	}
 }
@@ -106,13 +111,36 @@ static int unusual(int rules) { return rules & SHRINKS ? NOT_FINITE | ZERO | TIN
 
 static void judge(int rules, int operands, int result)
 {
-	if (result & NO_NUMBER && !(operands & NO_NUMBER))
+	if (result & NO_NUMBER && (rules & LOGADDEXP || !(operands & NO_NUMBER)))
 		feraiseexcept(INVALID);
-	if (operands & NOT_FINITE)
+	if (operands & NOT_FINITE || rules & BY_VALUE)
 		return;
 	if (result & INFINITE)
 		feraiseexcept(rules & HAS_POLE || (rules & DIVIDES && operands & ZERO) ? DIVISION : OVERFLOW);
 	if (rules & SHRINKS && result & (ZERO | TINY) && !(operands & ZERO))
+		feraiseexcept(UNDERFLOW);
+}
+
+static long double value(char type, const void *x)
+{
+	switch (type) {
+	case 'e': return npy_half_to_double(*(const uint16_t *)x);
+	case 'f': return *(const float *)x;
+	case 'd': return *(const double *)x;
+	default: return *(const long double *)x;
+	}
+}
+
+/* logaddexp underflows when it exponentiates the gap between its operands. It computes halves as floats. */
+static void judge_values(int rules, char type, const void *x, const void *y, int result)
+{
+	const long double a = value(type, x), b = value(type, y), gap = fabsl(a - b);
+	const int exponents = type == 'g' ? 16382 : type == 'd' ? 1022 : 126;
+	if (rules & NEXTAFTER && a != b && result & INFINITE)
+		feraiseexcept(OVERFLOW);
+	if (rules & NEXTAFTER && a != b && result & (ZERO | TINY) && type != 'e')
+		feraiseexcept(UNDERFLOW);
+	if (rules & LOGADDEXP && isfinite(gap) && gap > exponents * (rules & BASE_2 ? 1 : M_LN2))
 		feraiseexcept(UNDERFLOW);
 }
 
@@ -170,6 +198,8 @@ static void judge_elements(const watch *w, char *const *operands, const long *st
 			continue;
 		for (long i = 0; i < n; i++) {
 			int made = kind(w->types[out], operands[out] + i * steps[out]), given = 0;
+			if (w->rules & BY_VALUE && (w->rules & SHRINKS || made & INFINITE))
+				judge_values(w->rules, w->types[0], operands[0] + i * steps[0], operands[1] + i * steps[1], made);
 			if (!(made & unusual(w->rules)))
 				continue;
 			for (int in = 0; in < w->inputs; in++)

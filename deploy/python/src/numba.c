@@ -1,6 +1,8 @@
 /* The operators of numba's functions (see cpython-9-numba.patch). Wherever numba might not agree with Python and numpy,
  * they call the functions that _numba_arithmetic.py installs. */
+#define Py_BUILD_CORE
 #include <Python.h>
+#include <internal/pycore_frame.h>
 #include <opcode.h>
 
 #include "runtime.h"
@@ -29,11 +31,33 @@ static bool needs_no_help(int operation, PyObject *left, PyObject *right)
 	}
 }
 
+static bool is_unsigned(PyObject *x)
+{
+	return Py_IS_TYPE(x, uint64) || (PyLong_CheckExact(x) && Py_SIZE(x) > 2 && _PyLong_NumBits(x) == 64);
+}
+
+/* Refuses a signed result if the next instruction stores it over a uint64. */
+static PyObject *check_carried(PyObject *result)
+{
+	const _PyInterpreterFrame *frame = PyThreadState_Get()->cframe->current_frame;
+	const int variable = _Py_OPARG(frame->prev_instr[2]); /* after the operation's cache */
+	PyObject *old = frame->localsplus[variable];
+	if (old == NULL || !is_unsigned(old) || !(PyLong_CheckExact(result) || Py_IS_TYPE(result, int64)))
+		return result;
+	Py_DECREF(result);
+	return PyErr_Format(PyExc_TypeError,
+		"%U changes from uint64 to a signed integer, so numba would make it a float. "
+		"Convert the operands with np.uint64() or np.int64(), so that it keeps one type.",
+		PyTuple_GET_ITEM(frame->f_code->co_localsplusnames, variable));
+}
+
 PyObject *numba_operate(int oparg, binaryfunc plain, PyObject *left, PyObject *right)
 {
-	if (needs_no_help(oparg % 32 % NB_INPLACE_ADD, left, right))
-		return plain(left, right);
-	return PyObject_CallFunction(operate, "iOO", oparg, left, right);
+	enum { CARRIED = 128 };
+	PyObject *result = needs_no_help(oparg % 32 % NB_INPLACE_ADD, left, right)
+		? plain(left, right)
+		: PyObject_CallFunction(operate, "iOO", oparg % CARRIED, left, right);
+	return result != NULL && oparg & CARRIED ? check_carried(result) : result;
 }
 
 /* numpy refuses to store an integer that does not fit, where numba drops its upper bits. */

@@ -44,6 +44,16 @@ for kind in np.float16, np.float32, np.float64, np.longdouble:
         (np.exp, (20000,), OVER),
         (np.exp, (-20000,), UNDER),
         (np.exp, (-np.inf,), 0),
+        (np.deg2rad, (small,), UNDER),
+        (np.nextafter, (large, np.inf), OVER),
+        (np.nextafter, (np.inf, np.inf), 0),
+        (np.nextafter, (0, 1), 0 if kind is np.float16 else UNDER),
+        (np.nextafter, (0, 0), 0),
+        (np.logaddexp, (np.nan, 1), INVALID),
+        (np.logaddexp, (1, -20000), UNDER),
+        (np.logaddexp, (0, -np.inf), 0),
+        (np.logaddexp2, (1, -20000), UNDER),
+        (np.logaddexp2, (-1, -1), 0),
     ]:
         case = kind, ufunc, numbers
         for at in 0, 1500, 2999:
@@ -69,9 +79,31 @@ assert flags(np.multiply, np.full(99, 1e200j), 1e200) == OVER
 assert flags(lambda: np.int64(1) / np.int64(0)) == DIVIDE
 assert flags(np.array([np.nan]).astype, int) == INVALID
 assert flags(np.array([3e9]).astype, np.int32) == INVALID
+assert flags(np.array([-2147483648.5, 2147483647.5]).astype, np.int32) == 0
+assert flags(np.array([-2147483649.0]).astype, np.int32) == INVALID
+assert flags(np.array([-(2.0**63)]).astype, int) == 0
+assert flags(np.array([np.nan], np.longdouble).astype, int) == INVALID
+assert flags(np.array([2**63 - 1], np.longdouble).astype, int) == 0
+assert flags(np.array([40000], np.longdouble).astype, np.int16) == INVALID
+assert flags(np.array([np.finfo(np.longdouble).max]).astype, float) == OVER
+assert flags(np.logaddexp.reduce, [1, np.nan, 1]) == INVALID
+assert flags(np.logaddexp2.reduce, [-1.0, -2, -2]) == 0
 assert flags(np.array([-1.0, 300]).astype, np.uint8) == 0
 assert flags(np.array([1e300]).astype, np.float32) == OVER
 assert flags(np.array([np.inf, np.nan, 0]).astype, np.float32) == 0
+
+day = np.timedelta64(1, "D")
+assert flags(np.divide, np.array(["NaT", 2], "m8[D]"), day) == 0
+assert flags(np.divide, day, 0 * day) == DIVIDE
+assert flags(np.divide, 0 * day, 0 * day) == INVALID
+
+assert flags(np.fft.fft, [1e308] * 4) == OVER | INVALID
+assert flags(np.fft.rfft, [1e308] * 2) == OVER
+assert flags(np.fft.fft, [np.inf] * 4) == INVALID
+assert flags(np.fft.fft, [[np.nan, 1], [1, 2]]) == 0
+assert flags(np.fft.fft, [[np.nan, 1], [1e308, 1e308]]) == OVER
+signal = np.full(2, 1e308j)
+assert flags(np.fft.fft, signal, out=signal) == OVER
 
 shifted = np.array([1, np.nan, 1, 1])
 assert flags(np.add, shifted[1:], 1, out=shifted[:-1]) == 0

@@ -5,6 +5,7 @@ import sys
 from importlib.util import find_spec
 from multiprocessing import Pool, Process, Queue
 from random import getrandbits
+from types import ModuleType
 
 import numpy as np
 
@@ -155,13 +156,130 @@ counts = Dict.empty(int64, int8)
 counts[1] = 300
 assert counts[1] == 44
 
-scale = 2
+pixels = np.uint8([200, 200, 1, 2])
+assert njit(lambda a: (sum(a), [sum(a[:n], 1) for n in range(2, 3)], a.sum()))(pixels) == (403, [401], 403)
+assert njit(lambda a: (max(a[2], 0) - a[3], min(a[2], 9) - a[3], pow(a[0], a[3])))(pixels) == (-1, -1, 40000)
+assert repr(njit(lambda a: (max(1, 0.5), max(a[0], 1), divmod(a[0], 2)))(np.uint64([7]))) == "(1.0, 7.0, (3.0, 1.0))"
+assert njit(lambda n: (pow(n, 50), round(2.675, 2), round(2.5)))(3) == (6048575297968530377, 2.68, 2)
+assert repr(njit(lambda a: (max(a), min(a[0], 1, 2.5), max((1, 0.5))))(pixels)) == "(200, 1.0, 1.0)"
+assert njit(lambda a: divmod(a[0], -3))(pixels) == (-67, -1)
+assert [round(x, 2) for x in [2.675]] == [2.67]
+
+assert njit(lambda a: a + a)(pixels).tolist() == [144, 144, 2, 4]
+assert njit(lambda a: (a + a) / 2)(pixels[2:]).tolist() == [1, 2]
+
+
+@njit
+def fnv(data):
+    state = np.uint64(14695981039346656037)
+    for byte in data:
+        state ^= byte
+        state = state * 1099511628211
+        state = np.uint64(state)
+        digit = state >> 3
+        digit = digit % 10
+    return state, digit
+
+
+@njit
+def mixed_signs(state):
+    for _ in range(3):
+        state = state * 31 + 1
+    return state
+
+
+@njit
+def distributions():
+    np.random.seed(1)
+    r = np.random
+    shaped = r.gamma(2.0, 3.0, (2, 1)).sum() + r.dirichlet(np.ones(3), 2)[1, 2] + r.beta(2.0, 3.0, size=2)[1]
+    real = r.gamma(0.4) + r.standard_gamma(1.0) + r.chisquare(3.0) + r.f(3.0, 4.0) + r.standard_t(4.0)
+    real += r.noncentral_chisquare(3.0, 2.0) + r.noncentral_chisquare(0.5, 2.0) + r.vonmises(0.0, 2.0)
+    return shaped, real, r.negative_binomial(30, 0.4), r.hypergeometric(100, 80, 50), r.random()
+
+
+assert fnv(pixels) == (7198319016745029650, 6)
+assert np.allclose(distributions(), (8.136634120525144, 13.697719216469908, 34, 26, 0.9085351509197992), rtol=1e-12)
+
+scale, table, config = 2, np.ones(100_000), ModuleType("config")
+config.k = 1
 scaled = njit(lambda x: x * scale)
+configured = njit(lambda x: x * config.k)
+look_up = njit(lambda i: table[i])
+twice = njit(lambda i: table[i] + look_up(i))
+assert (scaled(1), configured(1), twice(0)) == (2, 1, 2)
+table[0] = 5
+assert (twice(0), look_up(0), table[0]) == (2, 1, 5)
+assert njit(lambda: table[0])() == 5
+
+board = np.zeros(2)
+peek = njit(lambda: board[0])
+
+
+@jit(forceobj=True)
+def interpret():
+    peek()
+    board[0] = 5
+
+
+@njit
+def escape():
+    with objmode():
+        peek()
+        board[1] = 6
+
+
+@njit
+def overwrite():
+    board[0] += 1
+
+
+interpret()
+assert board[0] == 5
+escape()
+assert board[1] == 6
+np.testing.assert_raises_regex(Exception, "read-?only", overwrite)
+assert njit(lambda x: (round(x, 2), round(1.5, 400), round(1.2345e-25, 27)))(1e308) == (1e308, 1.5, 1.23e-25)
+
+factor, weights = 2, np.ones(1)
+
+
+@njit("i8(i8)")
+def power(n):
+    return factor * power(n - 1) if n else 1
+
+
+declared = [njit(["f8(f8)", "i8(i8)"])(lambda x: x * factor * weights[0]), vectorize(["f8(f8)"])(lambda x: x * factor)]
+rare = njit(lambda: factor)
+branch = njit(lambda n: rare() if n else 0)
+undeclared = njit(lambda: factor * power(1))
+branch(0)
+factor = weights[0] = 3
+assert njit("f8(f8)")(declared[0].py_func)(1.0) == 9
+assert [power(1), *(f(1.0) for f in declared), factor] == [2, 2, 2, 3]
+
+
+def change_closure():
+    k = 1
+    read = njit(lambda: k)
+    read()
+    k = 2
+    read()
+
 
 if sys.platform == "wasi":
-    np.testing.assert_raises_regex(OverflowError, "--requirements", njit(lambda n: pow(n, 50)), 3)
-    assert scaled(1) == 2
-    scale = 3
-    np.testing.assert_raises_regex(RuntimeError, "scale has changed", scaled, 1)
-    np.testing.assert_raises_regex(ImportError, "--requirements", exec, "from numba import cuda")
-    np.testing.assert_raises_regex(NotImplementedError, "--requirements", njit, locals={"x": int8})
+    refuses = np.testing.assert_raises_regex
+    refuses(OverflowError, "--requirements", njit(lambda x: int(x)), 1e30)
+    refuses(OverflowError, "overflowed uint8", njit(lambda a: (a + a) / 2), pixels)
+    refuses(OverflowError, "overflowed bool", njit(lambda a: ((a > 0) + (a > 1)) * 2), pixels)
+    refuses(TypeError, "state changes from uint64", mixed_signs, np.uint64(1))
+    refuses(TypeError, "state changes from uint64", mixed_signs, 2**63)
+    scale = config.k = 3
+    refuses(RuntimeError, "scale has changed", scaled, 1)
+    refuses(RuntimeError, "config.k has changed", configured, 1)
+    refuses(RuntimeError, "k has changed", change_closure)
+    refuses(RuntimeError, "table has changed", look_up, np.int8(0))  # numba would compile it again
+    refuses(RuntimeError, "factor has changed", branch, 1)
+    refuses(RuntimeError, "factor has changed", undeclared)  # it needs both values at once
+    refuses(ImportError, "--requirements", exec, "from numba import cuda")
+    refuses(NotImplementedError, "--requirements", njit, locals={"x": int8})

@@ -47,3 +47,7 @@ Parallel(2, require="sharedmem")(calls)
 with parallel_backend("threading"):
     Parallel()(calls)
 assert grid.tolist() == [4, 4, 4]
+
+with np.errstate(divide="raise"):  # only a sequential loop runs in the caller's thread
+    loops = Parallel(), Parallel(1, "threading"), Parallel(2, "sequential"), Parallel(2, "threading")
+    assert [loop([delayed(np.geterr)()])[0]["divide"] for loop in loops] == ["raise", "raise", "raise", "warn"]

@@ -1,6 +1,7 @@
 """Prints what pools and processes compute. The output must match native Python's, and so depends on no timing."""
 
 import collections
+import decimal
 import functools
 import itertools
 import multiprocessing as mp
@@ -10,6 +11,7 @@ import queue
 import random
 import threading
 import time
+import warnings
 from concurrent import futures
 
 calls, offset, seen, settings = 0, 0, [], {"rates": collections.Counter(a=1), "order": collections.OrderedDict(a=1)}
@@ -78,6 +80,25 @@ def record(table, names, lock, n):
         names.total += n
 
 
+def get_settings():
+    return os.getcwd() == home, os.environ.get("MODE"), decimal.getcontext().prec, warnings.filters[0][0]
+
+
+def change_settings():
+    os.chdir(os.path.dirname(__file__))
+    os.environ["MODE"] = "worker"
+    decimal.getcontext().prec = 5
+    warnings.simplefilter("error")
+
+
+def read_seen():
+    return seen
+
+
+def read_removed():
+    return settings["rates"], model.steps
+
+
 class Sender(mp.Process):
     def run(self):
         self.ran = True
@@ -123,6 +144,21 @@ for make in futures.ProcessPoolExecutor, futures.ThreadPoolExecutor:
         pending = [executor.submit(invert, n) for n in range(3)]
         print(sorted(str(attempt(f.result)) for f in futures.as_completed(pending)), futures.wait(pending).not_done)
     print(attempt(executor.submit, abs, 1))
+
+home = os.getcwd()
+decimal.getcontext().prec = 9
+warnings.simplefilter("ignore")
+with mp.Pool(1) as pool, mp.dummy.Pool(1) as threads:
+    seen.append("after the fork")
+    print(pool.apply(get_settings), pool.apply(change_settings), pool.apply(get_settings), get_settings())
+    print(pool.apply(read_seen), threads.apply(get_settings))
+
+with mp.Pool(1) as pool:
+    settings.pop("rates")["a"] = -1
+    steps, model.steps = model.steps, set()
+    steps.add(-1)
+    print(pool.apply(read_removed))
+settings["rates"] = collections.Counter()
 
 tasks, results, total, squares = mp.Queue(2), mp.Queue(), mp.Value("l", 2**40), mp.Array("d", 5)
 workers = [mp.Process(target=consume, args=(tasks, results, total, squares)) for _ in range(2)]
