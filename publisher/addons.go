@@ -1,5 +1,3 @@
-//go:build !noaddons
-
 package publisher
 
 import (
@@ -12,8 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
-// Released programs plan scripts, environments and images without any wiring, so this one file imports the add-ons.
-// With the build tag noaddons, addons_none.go takes its place.
+// Go programs plan scripts, environments and images without any wiring, so this one file imports the add-ons.
 
 func scriptsOf(j *software.Job) software.Scripts { return scripts.New(j) }
 
@@ -30,4 +27,6 @@ func executableImage(ctx context.Context, j *software.Job, files map[string][]by
 func imageAdvice(stderr string) string       { return image.Advice(stderr) }
 func environmentAdvice(stderr string) string { return environments.Advice(stderr) }
 func versionAdvice(stderr string) string     { return environments.VersionAdvice(stderr) }
-func resubmitAdvice(stderr string) string    { return environments.ResubmitAdvice(stderr) }
+
+// ResubmitAdvice is like JobFile.ImportAdvice, for a job on a cluster whose job file is not at hand.
+func ResubmitAdvice(stderr string) string { return environments.ResubmitAdvice(stderr) }

@@ -104,14 +104,11 @@ func FinalSteps(c *task.Chain) (names []string) {
 // roundFailed is the reason in the row of a round that has failed tasks.
 const roundFailed = "some of its tasks failed"
 
-// RoundsTable returns a row for each round of a chain. It reports false if no step of the chain has rounds.
-func RoundsTable(c *protocol.ChainView, reader table.Reader) (_ table.Table, hasRounds bool) {
+// RoundsTable returns a row for each round of a chain. The table's Rounds is false if no step of the chain has rounds.
+func RoundsTable(c *protocol.ChainView, reader table.Reader) table.Table {
 	var rounds []table.Round
-	for _, s := range c.Steps {
-		if s.MaxRounds == 0 {
-			continue
-		}
-		hasRounds = true
+	steps := slices.DeleteFunc(slices.Clone(c.Steps), func(s protocol.StepView) bool { return s.MaxRounds == 0 })
+	for _, s := range steps {
 		for k, r := range s.Rounds {
 			round := table.Round{Step: s.Name, Number: uint32(k + 1), Job: r.Job, Done: Done.Is(r.State), Marked: r.Marked, Printed: r.Printed}
 			if r.Failed {
@@ -120,5 +117,7 @@ func RoundsTable(c *protocol.ChainView, reader table.Reader) (_ table.Table, has
 			rounds = append(rounds, round)
 		}
 	}
-	return reader.Rounds(rounds), hasRounds
+	t := reader.Rounds(rounds)
+	t.Rounds = len(steps) > 0
+	return t
 }

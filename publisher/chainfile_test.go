@@ -32,12 +32,12 @@ func planChain(t *testing.T, files stepFiles, path string) (*publisher.ChainPlan
 	if err != nil {
 		return nil, err
 	}
-	return chain.Plan(t.Context(), func(name string) (task.JobID, error) {
+	return chain.PlanWith(t.Context(), publisher.PlanOptions{Find: func(name string) (task.JobID, error) {
 		if name != "old" {
 			return task.JobID{}, errors.New("no such job")
 		}
 		return task.JobID{7}, nil
-	}, func(int64, int64) {})
+	}})
 }
 
 func outline(p *publisher.ChainPlan) string {

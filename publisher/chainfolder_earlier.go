@@ -77,15 +77,14 @@ func (f *ChainFolder) SetAsideUnused() error {
 	return nil
 }
 
-// DiscardEarlier deletes the jobs that were set aside, and returns their number.
-func (f *ChainFolder) DiscardEarlier() (int, error) {
-	dirs := f.earlierJobs()
-	for i, dir := range dirs {
+// DiscardEarlier deletes the jobs that were set aside.
+func (f *ChainFolder) DiscardEarlier() error {
+	for _, dir := range f.earlierJobs() {
 		if err := f.Discard(dir); err != nil {
-			return i, err
+			return err
 		}
 	}
-	return len(dirs), os.RemoveAll(f.EarlierDir())
+	return os.RemoveAll(f.EarlierDir())
 }
 
 func (f *ChainFolder) move(from, to string) error {

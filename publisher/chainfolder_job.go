@@ -137,7 +137,7 @@ func (j *JobFolder) rowFiles(row *table.Row) (files task.OutputList, ok bool) {
 	if !row.Spec.Packed() {
 		return r.files, found && r.exit == 0
 	}
-	dir := fmt.Sprintf("%s%s%d/", task.OutputDir, task.CallsDir, row.Point())
+	dir := row.CallDir()
 	at, _ := slices.BinarySearchFunc(r.files, dir, func(f task.OutputFile, name string) int { return cmp.Compare(f.Name, name) })
 	for _, f := range r.files[at:] {
 		name, ok := strings.CutPrefix(f.Name, dir)

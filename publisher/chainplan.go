@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -34,15 +32,43 @@ type ChainPlan struct {
 // job file, and …".
 type FindJob func(name string) (task.JobID, error)
 
-// Plan reads the files that the steps name, each once. tell is that of JobFile.PlanTelling, for one step after another.
-// An ordinary job becomes a chain of one step.
-func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all int64)) (*ChainPlan, error) {
+// PlanOptions are the surroundings in which a job is planned.
+type PlanOptions struct {
+	Python   software.PythonTools             // used for every step that has no tools of its own
+	Try      TryTask                          // measures calls for ChunkAuto; if nil, they are not packed
+	Find     FindJob                          // nil means that the job runs on this machine, and cannot depend on a cluster's jobs
+	Results  func() (Source, error)           // returns the cluster whose results input columns may name; may be nil
+	Progress func(read, all int64)            // may be nil
+	Warn     func(format string, args ...any) // receives the plan's warnings; may be nil
+
+	Environments software.EnvironmentTools // used for every step that has no tools of its own
+}
+
+// PlanWith reads the files that the steps name, each once. An ordinary job becomes a chain of one step. It leaves c
+// unchanged, so several goroutines may plan the same job.
+func (c *ChainFile) PlanWith(ctx context.Context, o PlanOptions) (*ChainPlan, error) {
+	if c == nil || len(c.Steps) == 0 {
+		return nil, CodeUsage.Errorf("the job is empty; read a job file with publisher.LoadChain")
+	}
+	if o.Find == nil {
+		o.Find = notHere
+	}
+	p, err := c.plan(ctx, o)
+	if err == nil && o.Warn != nil {
+		for _, text := range p.Warnings {
+			o.Warn("%s", text)
+		}
+	}
+	return p, err
+}
+
+func (c *ChainFile) plan(ctx context.Context, o PlanOptions) (*ChainPlan, error) {
 	if c.fetched != "" {
 		return c.planRepeat(ctx)
 	}
 	p := &ChainPlan{Project: c.Project, Chain: task.Chain{Name: c.Name}, Warnings: slices.Clone(c.warnings)}
 	if f := c.Job(); f != nil {
-		job, err := f.planner(software.Memo{}).plan(ctx, tell)
+		job, err := f.planner(software.Memo{}, o).plan(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -52,7 +78,7 @@ func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all 
 		return p, nil
 	}
 	for _, f := range c.Steps { // what can be told at once comes before files are read
-		links, err := c.links(f, find)
+		links, err := c.links(f, o.Find)
 		if err != nil {
 			return nil, err
 		}
@@ -60,7 +86,7 @@ func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all 
 	}
 	read := software.Memo{}
 	for i, f := range c.Steps {
-		job, err := f.planner(read).plan(ctx, tell)
+		job, err := f.planner(read, o).plan(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -78,51 +104,6 @@ func (c *ChainFile) Plan(ctx context.Context, find FindJob, tell func(read, all 
 		return nil, fmt.Errorf("%w: %s: %w", ErrJobFile, c.Name, err)
 	}
 	return p, nil
-}
-
-// PlanOptions are the surroundings in which a job is planned.
-type PlanOptions struct {
-	Python   cpython.Tools                    // used for every step that has no tools of its own
-	Try      TryTask                          // measures calls for ChunkAuto; if nil, they are not packed
-	Find     FindJob                          // nil means that the job runs on this machine, and cannot depend on a cluster's jobs
-	Results  func() (Source, error)           // returns the cluster whose results input columns may name; may be nil
-	Progress func(read, all int64)            // may be nil
-	Warn     func(format string, args ...any) // receives the plan's warnings; may be nil
-
-	Environments EnvironmentTools // used for every step that has no tools of its own
-}
-
-// PlanWith is like Plan, but takes options. It leaves c unchanged, so several goroutines may plan the same job.
-func (c *ChainFile) PlanWith(ctx context.Context, o PlanOptions) (*ChainPlan, error) {
-	if c == nil || len(c.Steps) == 0 {
-		return nil, CodeUsage.Errorf("the job is empty; read a job file with publisher.LoadChain")
-	}
-	own := *c
-	own.Steps, own.names = nil, map[*JobFile]string{}
-	for _, f := range c.Steps {
-		step := *f
-		step.try, step.results = o.Try, o.Results
-		if reflect.ValueOf(step.Python).IsZero() {
-			step.Python = o.Python
-		}
-		if reflect.ValueOf(step.Environments).IsZero() {
-			step.Environments = o.Environments
-		}
-		own.Steps, own.names[&step] = append(own.Steps, &step), c.names[f]
-	}
-	if o.Find == nil {
-		o.Find = notHere
-	}
-	if o.Progress == nil {
-		o.Progress = func(int64, int64) {}
-	}
-	p, err := own.Plan(ctx, o.Find, o.Progress)
-	if err == nil && o.Warn != nil {
-		for _, text := range p.Warnings {
-			o.Warn("%s", text)
-		}
-	}
-	return p, err
 }
 
 // notHere is the FindJob for a run on this machine.
@@ -154,12 +135,9 @@ func (c *ChainFile) links(f *JobFile, find FindJob) (links []task.Link, err erro
 func (p *ChainPlan) add(job *Plan) {
 	p.Blobs = withBlobs(p.Blobs, job.Blobs)
 	for _, v := range job.Versions {
-		i := slices.IndexFunc(p.Versions, func(known Version) bool { return known.Program == v.Program && known.Meter == v.Meter })
-		if i < 0 {
+		if !slices.ContainsFunc(p.Versions, func(known Version) bool { return known.Program == v.Program && known.Meter == v.Meter }) {
 			p.Versions = append(p.Versions, v)
-			continue
 		}
-		p.Versions[i].Asked = p.Versions[i].Asked || v.Asked
 	}
 	p.Strict = p.Strict || job.Strict
 	p.steps, p.Warnings = append(p.steps, job), append(p.Warnings, job.Warnings...)

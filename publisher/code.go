@@ -9,7 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // Code identifies a kind of error. The wording of an error may change between releases, but its code does not. The
@@ -21,7 +21,7 @@ const (
 	CodeFailed        Code = "failed"         // no other code applies
 	CodeUsage         Code = "usage"          // a flag or an option is wrong
 	CodeJobFile       Code = "job_file"       // the job file has errors, or names a file that cannot be used
-	CodeNoRuntime     Code = "no_runtime"     // Python's runtime is not installed
+	CodeNoRuntime     Code = "no_runtime"     // a large Python runtime is not installed
 	CodeDirectory     Code = "directory"      // the directory for results is in use, or holds other files
 	CodeCheckFailed   Code = "check_failed"   // results, a log or a program did not pass a check
 	CodeUnchecked     Code = "unchecked"      // the account's own results were delivered, but nobody could check them
@@ -88,7 +88,7 @@ func CodeOf(err error) Code {
 		return CodeUnavailable
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return CodeInterrupted
-	case errors.Is(err, cpython.ErrNoRuntime):
+	case errors.Is(err, software.ErrNoRuntime):
 		return CodeNoRuntime
 	case errors.Is(err, ErrJobFile):
 		return CodeJobFile

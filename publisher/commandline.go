@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/params"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
@@ -34,10 +33,10 @@ type CommandLine struct {
 
 	Packages []string // for Python
 	Runtime  string
-	Python   cpython.Tools // for reading a script if this machine has no python3
+	Python   software.PythonTools // for reading a script if this machine has no python3
 
-	Requirements Requirements // if they are given, Program may also be a command of the environment
-	Invocation   []string     // the arguments of sheaf, for messages that suggest a corrected command
+	Requirements software.Requirements // if they are given, Program may also be a command of the environment
+	Invocation   []string              // the arguments of sheaf, for messages that suggest a corrected command
 
 	// Flags follow Args, after a "--". A parameter whose placeholder they use is not also passed by position.
 	Flags []string
@@ -50,12 +49,8 @@ type CommandLine struct {
 const commandLine = software.CommandLine
 
 // JobFile is the job file that says the same, in the absolute folder dir. Its messages name no lines.
-func (c CommandLine) JobFile(dir string) (*JobFile, error) {
-	return c.JobFileContext(context.Background(), dir)
-}
-
-// JobFileContext is like JobFile. The context ends the reading of a script, which may download the Python runtime.
-func (c CommandLine) JobFileContext(ctx context.Context, dir string) (*JobFile, error) {
+// The context ends the reading of a script, which may download the Python runtime.
+func (c CommandLine) JobFile(ctx context.Context, dir string) (*JobFile, error) {
 	f := &JobFile{Path: commandLine, Dir: dir}
 	if software.IsRequests(c.Program) {
 		c.Split = cmp.Or(c.Split, c.Program)
@@ -144,7 +139,7 @@ func (c CommandLine) keys() any {
 		keys["image"] = c.Program
 		delete(keys, "program")
 	}
-	if c.Requirements.IsCommand(c.Program) {
+	if isCommand(c.Requirements, c.Program) {
 		keys["command"], keys["requirements"] = []string{c.Program}, []string{}
 		delete(keys, "program")
 	}

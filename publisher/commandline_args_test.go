@@ -61,7 +61,7 @@ func TestParametersReachTheProgram(t *testing.T) {
 		if hasTable {
 			c.Table = "t.csv"
 		}
-		f, err := c.JobFile(dir)
+		f, err := c.JobFile(t.Context(), dir)
 		got, _, _ := strings.Cut(fmt.Sprint(err), ";")
 		if err == nil {
 			got = strings.Join(f.Args, " ")
@@ -82,7 +82,7 @@ func TestDirectoriesAsInputs(t *testing.T) {
 		"d/": "[d/a/x d/b]", "d d/a d/b d/.env": "[d/a/x d/b d/.env]", "none": "has no files", "many": "many/64", "d gone": "gone; check the path, or run sheaf from",
 		"d/*.csv": "wildcards are not expanded",
 	} {
-		f, err := publisher.CommandLine{Program: "s.py", Inputs: strings.Fields(inputs)}.JobFile(dir)
+		f, err := publisher.CommandLine{Program: "s.py", Inputs: strings.Fields(inputs)}.JobFile(t.Context(), dir)
 		var paths []string
 		if err == nil {
 			for _, in := range f.Inputs {

@@ -1,17 +1,14 @@
 // Package publisher is what a publisher's commands share: it reads job files, plans what a submission uploads and
-// signs, builds and checks the indexes of jobs that are split by lines, lays fetched results out as a folder, and
-// verifies such a folder offline.
+// signs, lays fetched results out as a folder, and verifies such a folder offline.
 //
 //   - Load reads a job file, and JobFile.Plan turns it into a specification
 //     with the blobs that it names; BuildProgram makes of a compiler's output
 //     what is shipped.
-//   - BuildLineIndex cuts a file into tasks; CheckLineIndex is how a
-//     coordinator makes sure that a publisher did it right.
 //   - Fetch writes a job's results into a folder, from any Source.
 //   - Verify recomputes everything that such a folder says, with nothing but
 //     the folder.
-//   - LoadChain, ChainFile.Plan, FetchChain and VerifyChain do the same for
-//     jobs that go on from results. A ChainFolder holds an ordinary fetched
+//   - LoadChain, ChainFile.PlanWith, FetchChain and VerifyChain do the same
+//     for jobs that go on from results. A ChainFolder holds an ordinary fetched
 //     folder for each of them.
 //
 // It promises that inputs and outputs of any size pass through a small buffer; that nothing a coordinator answers is
@@ -25,8 +22,7 @@
 //
 // A JobFile only describes a job. A yamlReader fills it in (jobfile*.go), also for a CommandLine, and a planner turns it
 // into a Plan (plan*.go). The planner handles programs, inputs and limits itself. For scripts, environments and container
-// images it asks add-ons, in the terms of package software. Only addons.go imports them. A program that is built with
-// the tag noaddons plans compiled programs as usual, and refuses jobs that need an add-on.
+// images it asks add-ons, in the terms of package software. Only addons.go imports them.
 //
 // # A fetched folder
 //

@@ -28,7 +28,7 @@ type FetchOptions struct {
 	// wrong, only a statement that is Checked changes that.
 	Statement *protocol.Statement
 
-	// Parallel is how many outputs are fetched at once; 0 means 8.
+	// Parallel is how many outputs are fetched at once; 0 or less means 8.
 	Parallel int
 
 	// Progress, if not nil, is told how far the fetch is, by one goroutine at a time. It should return soon: downloads
@@ -38,20 +38,14 @@ type FetchOptions struct {
 
 const defaultParallel = 8
 
-// Fetched is what a fetch brought. sheaf job fetch prints its JSON form.
+// Fetched is what Fetch or FetchChain has brought. sheaf job fetch prints its JSON form.
 type Fetched struct {
-	Manifest *Manifest `json:"-"`
-	Files    uint64    `json:"files"`   // outputs in the folder
-	Bytes    int64     `json:"bytes"`   // of them
-	Reused   uint64    `json:"reused"`  // of Files: were there already, and are right
-	Reduced  uint64    `json:"reduced"` // of Files: of the reduction, not of tasks
+	Manifest *Manifest    `json:"-"` // nil for a chain
+	Folder   *ChainFolder `json:"-"` // nil for an ordinary job
 
-	Released uint64 `json:"results"`        // results of level 0 in the folder
-	Failed   uint64 `json:"failed"`         // of Released: the attempts ran out
-	Errors   uint64 `json:"errors"`         // of Released: the program ended with an error or a trap
-	Empty    uint64 `json:"without_output"` // of Failed and Errors: left no output
-
-	Unreduced uint64 `json:"reduction_errors"` // tasks of the reduction that ended with an error, or failed
+	Counts        // for a chain, those of all its jobs
+	Reused uint64 `json:"reused"`           // of Files: were there already, and are right
+	Errata uint64 `json:"errata,omitempty"` // results that turned out to be wrong
 }
 
 // Fetch writes a job's released results and outputs into a folder, in the layout of the package comment, and checks
@@ -77,11 +71,8 @@ func Fetch(ctx context.Context, source Source, job task.JobID, dir string, optio
 	if err := f.run(ctx); err != nil {
 		return nil, fmt.Errorf("fetch job %s into %s: %w", job, dir, err)
 	}
-	t := f.tasks
-	return &Fetched{
-		Manifest: f.manifest, Files: f.meter.now.Files, Bytes: f.meter.now.Bytes, Reused: f.meter.now.Reused, Reduced: f.reduced,
-		Released: t.released, Failed: t.failed, Errors: t.errors, Empty: t.empty, Unreduced: f.unreduced,
-	}, nil
+	f.counts.add(Counts{Files: f.meter.now.Files, Bytes: f.meter.now.Bytes})
+	return &Fetched{Manifest: f.manifest, Counts: f.counts, Reused: f.meter.now.Reused, Errata: uint64(len(f.errata))}, nil
 }
 
 type fetcher struct {
@@ -97,17 +88,11 @@ type fetcher struct {
 	lost     losses
 	errata   errata
 	inputs   inputFetcher
-	tasks    *tally // of level 0, once its results are read
-	reduced  uint64 // outputs of the reduction
-
-	unreduced uint64 // tasks of the reduction that did not end with 0
+	counts   Counts // without Files and Bytes, which the meter has
 }
 
 func newFetcher(ctx context.Context, source Source, job task.JobID, o FetchOptions) (*fetcher, error) {
-	f := &fetcher{source: source, job: job, parallel: o.Parallel, meter: meter{tell: o.Progress}}
-	if f.parallel < 1 {
-		f.parallel = defaultParallel
-	}
+	f := &fetcher{source: source, job: job, parallel: cmp.Or(max(o.Parallel, 0), defaultParallel), meter: meter{tell: o.Progress}}
 	if err := checkStatement(o.Statement); err != nil {
 		return nil, err
 	}
@@ -173,11 +158,6 @@ func (f *fetcher) run(ctx context.Context) error {
 	if err := f.claim(); err != nil {
 		return err
 	}
-	f.meter.count(func(p *Progress) {
-		for level := range f.spec.Levels() {
-			p.AllResults += f.spec.Count(level)
-		}
-	})
 	m := f.manifest
 	// Before the results: so there are results of every task that has evidence.
 	var err error
@@ -235,19 +215,15 @@ func (f *fetcher) allOutputs(ctx context.Context, tallies []*tally) (err error) 
 		if tallies[level], err = f.errata.recount(f.dir.root, level, tallies[level]); err != nil {
 			return err
 		}
+		f.counts.addResults(level, tallies[level])
 	}
-	f.tasks = tallies[0]
-	for _, t := range tallies[1:] {
-		f.unreduced += t.errors + t.failed
-		f.reduced = t.files // only the last level's outputs are fetched
+	if last := len(tallies) - 1; last > 0 {
+		f.counts.Reduced = tallies[last].files
 	}
 	all := f.manifest.outputs()
-	f.meter.count(func(p *Progress) {
-		for _, o := range all {
-			p.AllFiles += tallies[o.level].files
-			p.AllBytes += tallies[o.level].bytes
-		}
-	})
+	for _, o := range all {
+		f.meter.add(Progress{AllFiles: tallies[o.level].files})
+	}
 	for _, o := range all {
 		if err := f.outputs(ctx, o, tallies[o.level]); err != nil {
 			return err
@@ -326,47 +302,13 @@ func hashRange(ctx context.Context, r io.ReaderAt, offset, size int64) (task.Dig
 	return sum.Digest(), err
 }
 
-// copyChecked copies an output and compares it with what the result lists. moved is told of bytes as they pass.
-func copyChecked(ctx context.Context, to io.Writer, from io.Reader, want *task.OutputFile, moved func(int64)) error {
-	sum := hashing.New()
-	buf := make([]byte, min(copyBuffer, want.Size+1))
-	for left := want.Size; ; {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		n, err := from.Read(buf)
-		if left -= int64(n); left < 0 {
-			return wrongAnswer("received more than the expected %d bytes", want.Size)
-		}
-		sum.Write(buf[:n])
-		if _, e := to.Write(buf[:n]); e != nil {
-			return e
-		}
-		moved(int64(n))
-		switch {
-		case err == io.EOF && left > 0:
-			return wrongAnswer("received only %d of %d bytes", want.Size-left, want.Size)
-		case err == io.EOF:
-			if got := sum.Digest(); got != want.Digest {
-				return wrongAnswer("the downloaded data has digest %s, expected %s", got, want.Digest)
-			}
-			return nil
-		case err != nil:
-			return fmt.Errorf("download: %w", err)
-		}
-	}
-}
-
-// Progress is how far a fetch is. The totals grow while results are read, and stand still once outputs are.
+// Progress is how far a fetch has come. For a chain it counts jobs, and otherwise outputs.
 type Progress struct {
-	Results    uint64 // read so far
-	AllResults uint64 // of all levels, released or not
-	Files      uint64 // outputs that are in the folder
-	AllFiles   uint64
-	Bytes      int64 // of them
-	AllBytes   int64
-	Reused     uint64 // of Files: were there already
-	InputBytes int64  // of the programs and inputs that were downloaded, which come last
+	Jobs, AllJobs   uint64
+	Files, AllFiles uint64
+	Bytes           int64  // of Files, and of the outputs that are being downloaded
+	Reused          uint64 // of Files: were there already
+	InputBytes      int64  // of the programs and inputs that were downloaded, which come last
 }
 
 // meter counts for one caller at a time.
@@ -376,10 +318,16 @@ type meter struct {
 	tell func(Progress)
 }
 
-func (m *meter) count(change func(*Progress)) {
+func (m *meter) add(more Progress) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	change(&m.now)
+	m.now.Jobs += more.Jobs
+	m.now.AllJobs += more.AllJobs
+	m.now.Files += more.Files
+	m.now.AllFiles += more.AllFiles
+	m.now.Bytes += more.Bytes
+	m.now.Reused += more.Reused
+	m.now.InputBytes += more.InputBytes
 	if m.tell != nil {
 		m.tell(m.now)
 	}

@@ -11,17 +11,9 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// FetchedChain is what FetchChain brought. The numbers of Fetched are those of all jobs together; it has no Manifest.
-type FetchedChain struct {
-	Fetched
-	Folder *ChainFolder
-	Jobs   int
-	Errata uint64 // results that turned out to be wrong
-}
-
 // FetchChain is Fetch for a chain, as a view shows it: each job that has begun gets a folder of its own.
-// options.OnlyReduced holds for the jobs that have a reduction. fetched is called after each job.
-func FetchChain(ctx context.Context, source Source, view *protocol.JobView, chain *task.Chain, dir string, options FetchOptions, fetched func(done, all uint64)) (*FetchedChain, error) {
+// options.OnlyReduced holds for the jobs that have a reduction.
+func FetchChain(ctx context.Context, source Source, view *protocol.JobView, chain *task.Chain, dir string, options FetchOptions) (*Fetched, error) {
 	if err := cmp.Or(checkChainView(view, chain), checkStatement(options.Statement)); err != nil {
 		return nil, err
 	}
@@ -33,22 +25,23 @@ func FetchChain(ctx context.Context, source Source, view *protocol.JobView, chai
 	if m.Salt, err = saltOf(view, protocol.EncodeChain(chain)); err != nil {
 		return nil, err
 	}
+	progress := &meter{tell: options.Progress}
 	var inputs inputFetcher
-	inputs, m.Inputs = newInputFetcher(source, options, &meter{tell: options.Progress})
+	inputs, m.Inputs = newInputFetcher(source, options, progress)
 	folder, err := CreateChainFolder(dir, m, chain)
 	if err != nil {
 		return nil, err
 	}
 	defer folder.Close()
-	all, jobs, roots := &FetchedChain{Folder: folder}, 0, make([][]task.RoundRoots, len(chain.Steps))
+	all := &Fetched{Folder: folder}
+	roots := make([][]task.RoundRoots, len(chain.Steps))
 	for _, s := range view.Chain.Steps {
-		jobs += len(s.Rounds)
+		progress.add(Progress{AllJobs: uint64(len(s.Rounds))})
 	}
 	var lost error
 	for i, s := range view.Chain.Steps {
-		own := options
-		own.Statement, own.WithoutInputs = nil, true // the chain's directory has them
-		own.OnlyReduced = options.OnlyReduced && chain.Steps[i].Job.Reduce != nil
+		// The chain's own directory has the statement and the inputs.
+		own := FetchOptions{OnlyReduced: options.OnlyReduced && chain.Steps[i].Job.Reduce != nil, WithoutInputs: true, Parallel: options.Parallel}
 		for k, r := range s.Rounds {
 			f, err := Fetch(ctx, source, r.Job, folder.JobDir(i, uint32(k+1)), own)
 			if protocol.HasCode(err, protocol.CodeDamaged) {
@@ -59,8 +52,10 @@ func FetchChain(ctx context.Context, source Source, view *protocol.JobView, chai
 			}
 			folder.Add(i, ManifestRound{Job: r.Job, Marked: r.Marked})
 			roots[i] = append(roots[i], f.Manifest.roots())
-			all.add(f)
-			fetched(uint64(all.Jobs), uint64(jobs))
+			all.add(f.Counts)
+			all.Reused += f.Reused
+			all.Errata += f.Errata
+			progress.add(Progress{Jobs: 1})
 		}
 	}
 	if lost != nil {
@@ -94,13 +89,4 @@ func checkChainView(view *protocol.JobView, chain *task.Chain) error {
 // fits reports whether a step can have a name and so many jobs, in a chain of some state.
 func fits(s *task.Step, name string, jobs int, state string) bool {
 	return name == s.Name && jobs <= int(max(1, s.Rounds)) && (jobs > 0 || state != stateDone)
-}
-
-func (c *FetchedChain) add(f *Fetched) {
-	c.Jobs, c.Files, c.Bytes, c.Reused, c.Reduced = c.Jobs+1, c.Files+f.Files, c.Bytes+f.Bytes, c.Reused+f.Reused, c.Reduced+f.Reduced
-	c.Released, c.Failed, c.Errors, c.Empty = c.Released+f.Released, c.Failed+f.Failed, c.Errors+f.Errors, c.Empty+f.Empty
-	c.Unreduced += f.Unreduced
-	if e := f.Manifest.Errata; e != nil {
-		c.Errata += e.Count
-	}
 }

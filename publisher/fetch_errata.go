@@ -78,10 +78,7 @@ func (f *fetcher) setAside(ctx context.Context, o outputs, original *ResultLine,
 	if right == original {
 		return nil
 	}
-	f.meter.count(func(p *Progress) {
-		p.AllFiles += uint64(len(original.Files))
-		p.AllBytes += original.Files.Size()
-	})
+	f.meter.add(Progress{AllFiles: uint64(len(original.Files))})
 	lost := f.lost.count
 	err := f.files(ctx, originalsFolder(o.level, index), original.Files, wanted{job: f.job, level: o.level, index: index})
 	if err != nil || f.lost.count > lost { // the correction might replace the last copy

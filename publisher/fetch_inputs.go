@@ -110,12 +110,7 @@ func (f *inputFetcher) download(ctx context.Context, part string, file task.Outp
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(io.MultiWriter(io.NewOffsetWriter(to, offset), f), io.LimitReader(body, file.Size-offset))
+	count := counter(func(n int) { f.meter.add(Progress{InputBytes: int64(n)}) })
+	_, err = io.Copy(io.MultiWriter(io.NewOffsetWriter(to, offset), count), io.LimitReader(body, file.Size-offset))
 	return cmp.Or(err, to.Close())
-}
-
-// Write reports downloaded bytes as progress.
-func (f *inputFetcher) Write(b []byte) (int, error) {
-	f.meter.count(func(p *Progress) { p.InputBytes += int64(len(b)) })
-	return len(b), nil
 }

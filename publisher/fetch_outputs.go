@@ -14,6 +14,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -90,7 +91,7 @@ func (f *fetcher) files(ctx context.Context, dir string, files task.OutputList, 
 // file brings one output into a file of its own.
 func (f *fetcher) file(ctx context.Context, name string, w wanted) error {
 	if checkFile(ctx, f.dir.root, name, &w.file) == nil {
-		f.reused(&w.file)
+		f.meter.add(Progress{Files: 1, Reused: 1, Bytes: w.file.Size})
 		return nil
 	}
 	return f.skipLost(w, f.dir.replace(name, false, func(to io.Writer) error { return f.download(ctx, to, w) }))
@@ -105,7 +106,7 @@ func (f *fetcher) segment(ctx context.Context, all stdoutFile, offset int64, w w
 	if !all.fresh {
 		got, err := hashRange(ctx, all.file, offset, w.file.Size)
 		if err == nil && got == w.file.Digest {
-			f.reused(&w.file)
+			f.meter.add(Progress{Files: 1, Reused: 1, Bytes: w.file.Size})
 			return nil
 		}
 	}
@@ -115,13 +116,7 @@ func (f *fetcher) segment(ctx context.Context, all stdoutFile, offset int64, w w
 	return nil
 }
 
-func (f *fetcher) reused(file *task.OutputFile) {
-	f.meter.count(func(p *Progress) {
-		p.Files++
-		p.Reused++
-		p.Bytes += file.Size
-	})
-}
+var errOtherOutput = wrongAnswer("the downloaded data does not have the listed size and digest")
 
 func (f *fetcher) download(ctx context.Context, to io.Writer, w wanted) error {
 	if err := ctx.Err(); err != nil {
@@ -132,16 +127,14 @@ func (f *fetcher) download(ctx context.Context, to io.Writer, w wanted) error {
 		return err
 	}
 	defer body.Close()
-	moved := int64(0)
-	err = copyChecked(ctx, to, body, &w.file, func(n int64) {
-		moved += n
-		f.meter.count(func(p *Progress) { p.Bytes += n })
-	})
+	count := counter(func(n int) { f.meter.add(Progress{Bytes: int64(n)}) })
+	from := pace.Interruptible(ctx, CheckedOutput(body, w.file, errOtherOutput))
+	n, err := io.CopyBuffer(io.MultiWriter(to, count), from, make([]byte, min(copyBuffer, w.file.Size+1)))
 	if err != nil {
-		f.meter.count(func(p *Progress) { p.Bytes -= moved })
+		f.meter.add(Progress{Bytes: -n})
 		return fmt.Errorf("%s of task %d of level %d: %w", w.file.Name, w.index, w.level, err)
 	}
-	f.meter.count(func(p *Progress) { p.Files++ })
+	f.meter.add(Progress{Files: 1})
 	return nil
 }
 
@@ -178,7 +171,6 @@ func (f *fetcher) openStdout(size int64) (s stdoutFile, err error) {
 
 func (f *fetcher) results(ctx context.Context, level uint8) (*ManifestLevel, *tally, error) {
 	if l, t := f.earlierResults(level); t != nil {
-		f.meter.count(func(p *Progress) { p.Results += t.released })
 		return l, t, nil
 	}
 	t := &tally{tasks: f.spec.Count(level)}
@@ -223,9 +215,8 @@ func (f *fetcher) pages(ctx context.Context, level uint8, t *tally, w io.Writer)
 	ask := func(from uint64) (protocol.ResultPage, error) {
 		page, err := f.source.Results(ctx, f.job, level, from, protocol.MaxPage)
 		if protocol.HasCode(err, protocol.CodeDamaged) {
-			page, err = f.salvage(ctx, level, from, min(from+protocol.MaxPage, t.tasks))
+			return f.salvage(ctx, level, from, min(from+protocol.MaxPage, t.tasks))
 		}
-		f.meter.count(func(p *Progress) { p.Results += uint64(len(page.Results)) })
 		return page, err
 	}
 	out := bufio.NewWriterSize(w, copyBuffer)

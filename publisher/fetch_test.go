@@ -160,12 +160,12 @@ func TestFetchOfALargeJobGoesPageByPage(t *testing.T) {
 	dir := t.TempDir()
 	last := publisher.Progress{}
 	f := mustFetch(t, j, dir, publisher.FetchOptions{Progress: func(p publisher.Progress) {
-		if p.Files < last.Files || p.Bytes < last.Bytes || p.Results < last.Results {
+		if p.Files < last.Files || p.Bytes < last.Bytes {
 			t.Errorf("progress went back from %+v to %+v", last, p)
 		}
 		last = p
 	}})
-	if last.Results != 2041 || last.AllResults != 2041 || last.Files != last.AllFiles || last.Bytes != last.AllBytes || last.Files != f.Files {
+	if last.Files != last.AllFiles || last.Bytes != f.Bytes || last.Files != f.Files {
 		t.Errorf("progress at the end: got %+v, want all of it and %d files", last, f.Files)
 	}
 	mustVerify(t, dir, publisher.VerifyOptions{ResultRoot: j.root(0), ReduceRoot: j.root(2)})
@@ -391,11 +391,21 @@ func TestFetchBelievesNothing(t *testing.T) {
 		}, "requested at most 4096"},
 		{"other bytes", func(j *fakeJob) {
 			j.body = func(_ uint8, _ uint64, s string) io.Reader { return strings.NewReader(strings.Repeat("x", len(s))) }
-		}, "the downloaded data has digest"},
+		}, "does not have the listed size and digest"},
+		{"a size that the bytes do not have", func(j *fakeJob) {
+			j.result = func(_ uint8, v *protocol.ResultView) {
+				v.Files[0].Size++
+				v.Output = v.Files.Digest()
+			}
+			j.view = func(v *protocol.JobView) {
+				v.ResultRoot, v.ReduceRoot = task.Digest{}, task.Digest{}
+				v.Levels[0].Root, v.Levels[1].Root = task.Digest{}, task.Digest{}
+			}
+		}, "does not have the listed size and digest"},
 		{"bytes missing", func(j *fakeJob) {
 			j.body = func(_ uint8, _ uint64, s string) io.Reader { return strings.NewReader(s[:len(s)/2]) }
-		}, "received only"},
-		{"bytes without end", func(j *fakeJob) { j.body = func(uint8, uint64, string) io.Reader { return &zeros{} } }, "more than the"},
+		}, "does not have the listed size and digest"},
+		{"bytes without end", func(j *fakeJob) { j.body = func(uint8, uint64, string) io.Reader { return &zeros{} } }, "does not have the listed size and digest"},
 	} {
 		for _, collect := range []task.Collect{task.CollectFiles, task.CollectConcat} {
 			t.Run(c.name+"/"+string(collect), func(t *testing.T) {

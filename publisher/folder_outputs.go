@@ -115,7 +115,8 @@ func eachStored(root *os.Root, m *Manifest, spec *task.JobSpec, level uint8, fn 
 	})
 }
 
-// CheckedOutput returns a reader that fails with mismatch if an output is longer than listed, or has another digest.
+// CheckedOutput returns a reader that fails with mismatch if an output has another size or digest than listed. It never
+// returns bytes beyond the listed size.
 func CheckedOutput(body io.ReadCloser, want task.OutputFile, mismatch error) io.ReadCloser {
 	return &checkedOutput{body, want, hashing.New(), mismatch}
 }
@@ -131,8 +132,8 @@ func (o *checkedOutput) Read(p []byte) (int, error) {
 	n, err := o.ReadCloser.Read(p)
 	o.sum.Write(p[:n])
 	o.want.Size -= int64(n)
-	if o.want.Size < 0 || err == io.EOF && o.sum.Digest() != o.want.Digest {
-		err = o.mismatch
+	if o.want.Size < 0 || err == io.EOF && (o.want.Size > 0 || o.sum.Digest() != o.want.Digest) {
+		return 0, o.mismatch
 	}
 	return n, err
 }

@@ -184,19 +184,19 @@ func (v *verifier) table(ctx context.Context, m *Manifest, spec *task.JobSpec) e
 }
 
 // Table is that of a chain's folder: a row for each round, or where no step has rounds, the table of the last step
-// that was begun. rounds reports which.
-func (f *ChainFolder) Table(r table.Reader) (t table.Table, rounds bool, err error) {
+// that was begun.
+func (f *ChainFolder) Table(r table.Reader) (t table.Table, err error) {
 	all, err := f.Rounds()
 	for i, s := range slices.Backward(f.Manifest.Steps) {
 		if err == nil && len(all) == 0 && len(s.Rounds) > 0 {
 			t, _, err = ReadTable(f.JobDir(f.shownStep(i), 1), r)
 			t.Statement = f.Known()
-			return t, false, err
+			return t, err
 		}
 	}
 	t = r.Rounds(all)
 	t.Statement = f.Known()
-	return t, true, err
+	return t, err
 }
 
 // shownStep returns the step whose table stands for the chain. That is the last step, unless a local run has stopped at

@@ -3,6 +3,7 @@ package publisher
 import (
 	"bytes"
 	"cmp"
+	"compress/gzip"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -21,6 +22,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/publisher/join"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -108,15 +110,10 @@ func (g *Gathering) addCalls(job *JobFolder) error {
 	return g.AddSweep(t.Rows, func(id task.JobID) (string, error) { return dirs[id], nil })
 }
 
-// GatherPlace returns the Gathering.Place for the job, or nil. A task has a single directory, whereas a script in a
+// Outputs says where the job's files belong when they are gathered. A task has a single directory, whereas a script in a
 // subdirectory can write both to the current directory and beside itself.
-func (f *JobFile) GatherPlace(ctx context.Context) func(string) string {
-	return scriptsOf(f.job()).Outputs(ctx).Place
-}
-
-// GatherWarning returns a warning if GatherPlace cannot tell where some files belong, and otherwise "".
-func (f *JobFile) GatherWarning(ctx context.Context) string {
-	return scriptsOf(f.job()).Outputs(ctx).Warning
+func (f *JobFile) Outputs(ctx context.Context) software.Outputs {
+	return scriptsOf(f.job()).Outputs(ctx)
 }
 
 // pythonCache is the directory from which Python loads compiled modules in place of their source.
@@ -201,9 +198,12 @@ func (g *Gathering) add(job *JobFolder, i, index uint64, outputs task.OutputList
 	}
 	for _, f := range outputs {
 		name, isFile := strings.CutPrefix(f.Name, task.OutputDir)
+		if f.Name == task.OutputStdout && printsResults(job.Spec, outputs) {
+			name, isFile = printedName, true
+		}
 		switch known := g.files[name]; {
 		case !isFile:
-		case job.Spec.Part > 0 && join.Can(name):
+		case job.Spec.Part > 0 && (join.Can(name) || join.IsLog(name)):
 			g.files[name] = cmp.Or(known, &mergedFile{})
 			g.files[name].parts = append(g.files[name].parts, taskFile{f, job})
 		case known == nil:
@@ -211,11 +211,28 @@ func (g *Gathering) add(job *JobFolder, i, index uint64, outputs task.OutputList
 		case known.Digest == f.Digest && ruleFor(job.Spec, f.Name) < 0:
 			known.shared = f.Size > 0
 		case known.conflict == nil && job.Spec.Part > 0:
-			known.conflict = conflict(fmt.Sprintf("tasks %d and %d each wrote it from their part of the input, and only .jsonl, .csv, .tsv, .txt, .npy, FASTA and FASTQ files can be joined", known.first, index))
+			known.conflict = conflict(fmt.Sprintf("tasks %d and %d each wrote it from their part of the input, and %s", known.first, index, join.OnlyKinds))
 		case known.conflict == nil:
 			known.conflict = conflict(fmt.Sprintf("tasks %d and %d wrote different contents; tasks cannot share or append to one file, so put the parameters in its name", known.first, index))
 		}
 	}
+}
+
+// printedName is the file in which printed results are gathered.
+const printedName = "stdout.txt"
+
+// printsResults reports whether the results of a split are what its tasks print. The test of the split shows that,
+// unless there is only one task.
+func printsResults(spec *task.JobSpec, outputs task.OutputList) bool {
+	if spec.Part == 0 || spec.Count(0) > 1 {
+		return ruleFor(spec, task.OutputStdout) >= 0
+	}
+	return !slices.ContainsFunc(outputs, func(f task.OutputFile) bool { return isResultFile(f.Name) })
+}
+
+// isResultFile reports whether an output is a file other than a log.
+func isResultFile(name string) bool {
+	return strings.HasPrefix(name, task.OutputDir) && !join.IsLog(name)
 }
 
 func (f *mergedFile) gather(ctx context.Context, root *os.Root, name string) (written bool, err error) {
@@ -307,31 +324,52 @@ func (f *mergedFile) copy(ctx context.Context, to io.Writer) (unread error) {
 		return f.parts[0].copy(ctx, to)
 	}
 	err := f.parts[0].join(to, func(yield func([]byte) bool) {
-		var part bytes.Buffer
 		for i := 0; i < len(f.parts) && unread == nil; i++ {
-			part.Reset()
-			if unread = f.parts[i].copy(ctx, &part); unread == nil && part.Len() > 0 && !yield(part.Bytes()) {
+			var part []byte
+			part, unread = f.parts[i].read(ctx)
+			if len(part) > 0 && !yield(part) {
 				return
 			}
 		}
 	})
+	err = cmp.Or(unread, err)
 	if misfit, ok := errors.AsType[join.Misfit](err); ok {
-		err = conflict(misfit)
+		return conflict(misfit)
 	}
-	return cmp.Or(unread, err)
+	return err
 }
 
 // join writes the parts of a file, of which f is the first.
 func (f taskFile) join(to io.Writer, parts join.Parts) error {
-	spec := f.job.Spec
-	if k := ruleFor(spec, f.Name); k >= 0 {
-		return join.Write(to, spec.Joins[k], parts)
-	}
-	rule, err := join.Untested(f.Name, spec.Part, parts)
+	rule, err := f.rule(parts)
 	if err != nil {
 		return err
 	}
-	return join.Write(to, rule, parts)
+	if !join.IsZipped(f.Name) {
+		return join.Write(to, rule, parts)
+	}
+	zipped := gzip.NewWriter(to)
+	return cmp.Or(join.Write(zipped, rule, parts), zipped.Close())
+}
+
+func (f taskFile) rule(parts join.Parts) (task.Join, error) {
+	if join.IsLog(f.Name) {
+		return task.Join{Name: f.Name}, nil
+	}
+	spec := f.job.Spec
+	if k := ruleFor(spec, f.Name); k >= 0 {
+		return spec.Joins[k], nil
+	}
+	return join.Untested(f.Name, spec.Part, parts)
+}
+
+// read returns the contents of a part, as they are joined.
+func (f taskFile) read(ctx context.Context) ([]byte, error) {
+	part := bytes.NewBuffer(make([]byte, 0, f.Size))
+	if err := f.copy(ctx, part); err != nil {
+		return nil, err
+	}
+	return join.Unzip(f.Name, part.Bytes())
 }
 
 // taskFile is an output in the directory of a fetched job.
@@ -350,10 +388,8 @@ func (f taskFile) copy(ctx context.Context, to io.Writer) error {
 		return err
 	}
 	defer from.Close()
-	_, digest, err := hashing.Read(io.TeeReader(pace.Interruptible(ctx, from), to))
-	if err == nil && digest != f.Digest {
-		return fmt.Errorf("%s: %w; fetch or run the job again with a new directory", blob.File, errModified)
-	}
+	changed := fmt.Errorf("%s: %w; fetch or run the job again with a new directory", blob.File, errModified)
+	_, err = io.Copy(to, pace.Interruptible(ctx, CheckedOutput(from, f.OutputFile, changed)))
 	return err
 }
 

@@ -85,11 +85,12 @@ func (v *verifier) commitment(m *Manifest, spec *task.JobSpec, options VerifyOpt
 }
 
 // Fingerprint identifies what was computed, the results, and their corrections. Every fetch of a finished job gives the
-// same fingerprint, until the job gets new errata or table.csv a new version.
+// same fingerprint, until the job gets new errata or table.csv a new version. It leaves out the public log's key, which a
+// restore replaces.
 func (m *Manifest) Fingerprint() task.Digest {
 	corrections, csv := cmp.Or(m.Errata, &ManifestErrata{}), cmp.Or(m.Table, &ManifestTable{})
 	return task.Sum(fmt.Appendln([]byte("sheaf fingerprint 1\n"),
-		m.Cluster, m.Job, m.SpecDigest, m.ResultRoot, m.ReduceRoot, corrections.Digest, csv.Digest, m.CommitmentKey))
+		m.Cluster, m.Job, m.SpecDigest, m.ResultRoot, m.ReduceRoot, corrections.Digest, csv.Digest, ""))
 }
 
 // Fingerprint is like Manifest.Fingerprint, for the chain and all its jobs.

@@ -93,6 +93,13 @@ func TestTheFingerprintCoversWhatTheRootDoesNot(t *testing.T) {
 	wantProblem(t, dir, pinned, "the fingerprint is")
 }
 
+func TestTheFingerprintSurvivesARestore(t *testing.T) {
+	before, after := publisher.Manifest{CommitmentKey: "old"}, publisher.Manifest{CommitmentKey: "new"}
+	if before.Fingerprint() != after.Fingerprint() {
+		t.Error("the public log's new key changes the fingerprint")
+	}
+}
+
 // Papers cite fingerprints, so they must never change.
 func TestFingerprintsAreFrozen(t *testing.T) {
 	job := mustVerify(t, filepath.Join("testdata", "fetched", "errata"), publisher.VerifyOptions{})

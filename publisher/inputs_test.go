@@ -226,7 +226,7 @@ func TestAChainStoresItsInputsOnce(t *testing.T) {
 	c.reads(1, nil)
 	c.reads(2, &c.rounds[0].levels[1][0])
 	c.reads(3, &c.rounds[1].levels[1][0])
-	if _, err := publisher.FetchChain(t.Context(), s, c.chainView(), &c.chain, dir, publisher.FetchOptions{}, func(uint64, uint64) {}); err != nil {
+	if _, err := publisher.FetchChain(t.Context(), s, c.chainView(), &c.chain, dir, publisher.FetchOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	wantInputs(t, dir, map[string]string{"inputs/data.csv": "data", blobName("program"): "program", blobName("reduce"): "reduce"})

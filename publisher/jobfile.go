@@ -12,7 +12,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/internal/wasm"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -74,16 +73,16 @@ type JobFile struct {
 	Contract     wasm.Contract // of all its programs in WebAssembly; "": each gets the one that suits it
 	ImageVersion int           // of an Image, an environment or a static executable; 0 means task.NewestImage
 
-	Packages []string      // for its scripts: paths, or names as pip takes them
-	Runtime  string        // for its scripts; "": the one that Python finds
-	Python   cpython.Tools // what Plan prepares scripts with; the caller sets it
+	Packages []string             // for its scripts: paths, or names as pip takes them
+	Runtime  string               // for its scripts; "": the one that Python finds
+	Python   software.PythonTools // what Plan prepares scripts with; the caller sets it
 
 	Models []string // pretrained models, as NAME[@REVISION][:FILE]
 
-	Requirements Requirements
-	Environments EnvironmentTools // for building an environment; the caller sets it
-	ChosenLimits task.Limits      // where not zero, the caller has set that limit, so an environment's default does not apply
-	OtherInputs  []string         // with InheritsInputs: the paths of the other inputs, as far as they are known
+	Requirements software.Requirements
+	Environments software.EnvironmentTools // for building an environment; the caller sets it
+	ChosenLimits task.Limits               // where not zero, the caller has set that limit, so an environment's default does not apply
+	OtherInputs  []string                  // with InheritsInputs: the paths of the other inputs, as far as they are known
 
 	invocation []string // CommandLine.Invocation
 
@@ -93,17 +92,12 @@ type JobFile struct {
 	doubts    []yamlfile.Mistake // what its author may have meant otherwise
 	foreign   bool               // it is YAML about something else
 	noDirs    bool               // mkdir is an empty list, so directories beside the script are ignored
-	try       TryTask
-	results   func() (Source, error) // see PlanOptions
-	whole     *whole                 // nil unless the split is only a path
-	columns   []task.Column          // the input columns, as listed under inputs
+	whole     *whole             // nil unless the split is only a path
+	columns   []task.Column      // the input columns, as listed under inputs
 }
 
 // InputFile is a file that every task finds at /in/Path.
-type InputFile struct {
-	Path string
-	File string
-}
+type InputFile = software.Input
 
 // SplitFile says how the job becomes tasks. Only the field that Kind names counts.
 type SplitFile struct {

@@ -54,12 +54,12 @@ var (
 	secretValue = lazyregexp.New(`-----BEGIN [A-Z ]*PRIVATE KEY|://[^\s/:@]+:[^\s/@]+@|\bAKIA[A-Z0-9]{16}\b|\beyJ[\w-]{10,}\.eyJ|\b(gh[pousr]_|github_pat_|glpat-|sk-|sk_live_|xox[abp]-|AIza|Bearer |hf_)[\w-]{20}`)
 )
 
-// secretWarnings name the variables that look like passwords or keys, without showing their values.
-func secretWarnings(env []string) (warnings []string) {
+// SecretWarnings names the variables that look like passwords or keys, without showing their values.
+func SecretWarnings(env []string) (warnings []string) {
 	for _, variable := range env {
 		name, value, _ := strings.Cut(variable, "=")
 		if value != "" && secretName.MatchString(name) || secretValue.MatchString(value) {
-			warnings = append(warnings, fmt.Sprintf("the variable %s looks like a secret, but anyone can read a job on a cluster; if it is one, remove it from the job", name))
+			warnings = append(warnings, fmt.Sprintf("the variable %s looks like a secret, but volunteers can read it; if it is one, remove it from the job", name))
 		}
 	}
 	return warnings

@@ -91,7 +91,7 @@ func (f *JobFile) filesUnder(dir InputFile, known map[InputFile]bool, used, limi
 			empty = false
 		case fsutil.IsLitter(e.Name()) || e.Name() == pythonCache:
 		case isHidden(e.Name()):
-			notes[0] = cmp.Or(notes[0], fmt.Sprintf("hidden files and directories, such as %q, are left out because inputs are public; to include one, name it as a separate input", in.File))
+			notes[0] = cmp.Or(notes[0], fmt.Sprintf("hidden files and directories, such as %q, are left out because volunteers can read inputs; to include one, name it as a separate input", in.File))
 		case e.IsDir():
 			actual[name] = cmp.Or(actual[name], filepath.Join(actual[path.Dir(name)], e.Name()))
 			return nil
@@ -101,11 +101,11 @@ func (f *JobFile) filesUnder(dir InputFile, known map[InputFile]bool, used, limi
 				return fmt.Errorf("%q is a symbolic link, and %w", in.File, err)
 			}
 			if !filepath.IsLocal(target) {
-				notes[1] = cmp.Or(notes[1], fmt.Sprintf("symbolic links such as %q lead out of the input directory; their targets are inputs too, and inputs are public", in.File))
+				notes[1] = cmp.Or(notes[1], fmt.Sprintf("symbolic links such as %q lead out of the input directory; their targets are inputs too, which volunteers can read", in.File))
 			}
 			return fs.WalkDir(os.DirFS(root), name, visit) // which follows the link that it starts at
 		case notes[1] != "" && isPrivateOutside(root, name, e):
-			return fmt.Errorf("%q leads to a file that only its owner may read, such as a key; inputs are public, so to include it, also name it as a separate input", in.File)
+			return fmt.Errorf("%q leads to a file that only its owner may read, such as a key; volunteers can read inputs, so to include it, also name it as a separate input", in.File)
 		case used+len(files) >= limit:
 			return fmt.Errorf("the inputs are limited to %s files; name only the files that tasks need, or pack them into a zip file", quantity.Grouped(uint64(limit)))
 		default:
@@ -158,7 +158,7 @@ func linkTarget(root, name string, actual map[string]string) (string, error) {
 		target = actual[name]
 	}
 	if slices.ContainsFunc(strings.Split(filepath.ToSlash(target), "/"), func(part string) bool { return isHidden(part) && part != ".." }) {
-		return "", fmt.Errorf("its target %q is hidden; inputs are public, so to include it, also name the link as a separate input", filepath.Join(root, target))
+		return "", fmt.Errorf("its target %q is hidden; volunteers can read inputs, so to include it, also name the link as a separate input", filepath.Join(root, target))
 	}
 	return target, nil
 }

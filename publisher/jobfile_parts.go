@@ -124,9 +124,9 @@ func (r *yamlReader) limitKeys(at string, n *yaml.Node, more ...string) map[stri
 
 func (r *yamlReader) limitValues(at string, n *yaml.Node, k map[string]*yaml.Node, base task.Limits) task.Limits {
 	l := task.Limits{
-		Work:     r.amount(at+".work", k["work"], ParseWork, base.Work, "an instruction count, such as 20G"),
+		Work:     r.amount(at+".work", k["work"], quantity.Work, base.Work, "an instruction count, such as 20G"),
 		Memory:   r.amount(at+".memory", k["memory"], ParseMemory, base.Memory, "a size, such as 64MiB"),
-		Output:   r.amount(at+".output", k["output"], ParseBytes, base.Output, "a size, such as 1MiB"),
+		Output:   r.amount(at+".output", k["output"], quantity.Bytes, base.Output, "a size, such as 1MiB"),
 		Wall:     r.duration(at+".wall", k["wall"], base.Wall),
 		Deadline: r.duration(at+".deadline", k["deadline"], base.Deadline),
 	}
@@ -287,4 +287,28 @@ func (r *yamlReader) duration(path string, n *yaml.Node, missing task.Millis) ta
 		return uint64(ms), err
 	}
 	return task.Millis(r.amount(path, n, parse, uint64(missing), "a duration, such as 10m, 1h30m or 2d"))
+}
+
+// lineFile is a file that is split by its lines, as `split.lines` names it.
+func (r *yamlReader) lineFile(n *yaml.Node) LinesFile {
+	const example = "{file: data.txt, per_task: 100}"
+	k := r.keys("split.lines", n, example, "file", "per_task", "path", "header")
+	if n.Kind != yaml.MappingNode {
+		return LinesFile{}
+	}
+	for _, must := range []string{"file", "per_task"} {
+		if k[must] == nil {
+			r.Fail(n, "split.lines: %s is missing; expected something like %s", must, example)
+		}
+	}
+	l := LinesFile{
+		File:    r.file("split.lines.file", k["file"], "data.txt"),
+		Path:    r.Text("split.lines.path", k["path"], "data.txt"),
+		PerTask: uint32(r.unsigned("split.lines.per_task", k["per_task"], 1, 1, 1<<32-1, "100")),
+		Header:  uint32(r.unsigned("split.lines.header", k["header"], 0, 0, 1000, "1")),
+	}
+	if k["path"] == nil {
+		l.Path = r.inPath("split.lines", n, l.File)
+	}
+	return l
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -152,7 +151,7 @@ func (r *yamlReader) file(path string, n *yaml.Node, example string) string {
 
 // appName makes a handle of a program's file name, or "" where nothing is left.
 func appName(program string) string {
-	if cpython.IsScript(program) {
+	if software.IsScript(program) {
 		return pythonApp
 	}
 	if software.IsRequests(program) {
@@ -204,7 +203,7 @@ func (r *yamlReader) contract(n *yaml.Node) (c wasm.Contract) {
 // python reads the keys that all scripts of a job share.
 func (r *yamlReader) python(k map[string]*yaml.Node, f *JobFile) {
 	f.Packages = r.Texts("packages", k["packages"], "[./mylib, sympy]")
-	f.Runtime = r.file("runtime", k["runtime"], cpython.RuntimeName)
+	f.Runtime = r.file("runtime", k["runtime"], software.RuntimeName)
 	for _, key := range []string{"packages", "runtime"} {
 		if k[key] != nil && (key != "runtime" || !software.IsRequests(f.Program)) && (f.Program != "" || f.Requirements.Given()) && len(f.job().RuntimeScripts()) == 0 {
 			r.Fail(k[key], "%s: this key applies only to Python, but none of the job's programs is a .py file", key)

@@ -12,14 +12,14 @@ import (
 func (f *JobFile) job() *software.Job {
 	j := &software.Job{
 		Reporter: reporter{f}, Path: f.Path, Dir: f.Dir, Gather: f.Gather, Invocation: f.invocation,
-		Main: software.Program{Key: "program", Name: f.Program, Module: f.Module, Command: f.Command, Args: f.Args, Inputs: softwareInputs(f.Inputs)},
+		Main: software.Program{Key: "program", Name: f.Program, Module: f.Module, Command: f.Command, Args: f.Args, Inputs: f.Inputs},
 		Env:  f.Env, Mkdir: f.Mkdir, NoDirs: f.noDirs, Grid: f.Split.Grid, Values: f.values(), Tasks: f.taskWords, Calls: f.ChunkSize != 0,
 		SplitInputs: slices.DeleteFunc(f.splitPaths(), func(path string) bool { return path == "" }), InheritsInputs: f.InheritsInputs, OtherInputs: f.OtherInputs,
 		Image: f.Image, ImageVersion: f.ImageVersion, Models: f.Models, Packages: f.Packages, Runtime: f.Runtime, Python: f.Python,
-		Requirements: software.Requirements(f.Requirements), Environments: software.EnvironmentTools(f.Environments),
+		Requirements: f.Requirements, Environments: f.Environments,
 	}
 	if r := f.Reduce; r != nil {
-		j.Reduce = software.Program{Key: "reduce.program", Name: r.Program, Command: r.Command, Args: r.Args, Inputs: softwareInputs(r.Inputs)}
+		j.Reduce = software.Program{Key: "reduce.program", Name: r.Program, Command: r.Command, Args: r.Args, Inputs: r.Inputs}
 	}
 	if f.Proof != nil {
 		j.Proof = software.Program{Key: "check.proof", Name: f.Proof.Program, Inputs: j.Main.Inputs}
@@ -40,13 +40,6 @@ func (pl *planner) job() *software.Job {
 	j := pl.JobFile.job()
 	j.Environment, j.Memo = pl.environment, pl.memo
 	return j
-}
-
-func softwareInputs(files []InputFile) (inputs []software.Input) {
-	for _, in := range files {
-		inputs = append(inputs, software.Input(in))
-	}
-	return inputs
 }
 
 // reporter implements software.Reporter, without adding to the exported methods of JobFile.

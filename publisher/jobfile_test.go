@@ -75,7 +75,7 @@ slack: 1d
 	if want := []string{"{hidden}", "0.10", "-v", "yes", "2026-11-22"}; !reflect.DeepEqual(f.Args, want) {
 		t.Errorf("args: got %q, want %q", f.Args, want)
 	}
-	wantInputs := []publisher.InputFile{{"digits.csv", "./digits.csv"}, {"more.csv", "../data/more.csv"}, {"deep/er/x.bin", "deep/er/x.bin"}}
+	wantInputs := []publisher.InputFile{{Path: "digits.csv", File: "./digits.csv"}, {Path: "more.csv", File: "../data/more.csv"}, {Path: "deep/er/x.bin", File: "deep/er/x.bin"}}
 	if !reflect.DeepEqual(f.Inputs, wantInputs) {
 		t.Errorf("inputs: got %+v, want %+v", f.Inputs, wantInputs)
 	}

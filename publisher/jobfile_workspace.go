@@ -6,6 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -29,7 +30,7 @@ func (r *yamlReader) workspace(k, limits map[string]*yaml.Node) (w task.Workspac
 	if cores := r.unsigned("limits.cores", limits["cores"], 1, 1, task.MaxCores, "4"); cores > 1 {
 		w.Cores = uint16(cores)
 	}
-	w.Scratch = r.amount("limits.scratch", limits["scratch"], ParseBytes, 0, "a size, such as 2GiB")
+	w.Scratch = r.amount("limits.scratch", limits["scratch"], quantity.Bytes, 0, "a size, such as 2GiB")
 	return w
 }
 
@@ -40,7 +41,7 @@ func (r *yamlReader) boinc(n *yaml.Node, f *JobFile) *task.BOINCApp {
 	k := r.keys("boinc", n, "{app: uppercase, work: 3600G}", "app", "work")
 	return &task.BOINCApp{
 		Name: r.Text("boinc.app", k["app"], "uppercase"), Skip: uint8(len(f.Command)),
-		Work: r.amount("boinc.work", k["work"], ParseWork, 0, "a number of operations, such as 3600G"),
+		Work: r.amount("boinc.work", k["work"], quantity.Work, 0, "a number of operations, such as 3600G"),
 	}
 }
 

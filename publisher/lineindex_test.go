@@ -15,20 +15,24 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sheafgrid/sheaf/lab/slow"
-	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
 // lineIndex is an index with its pages.
 type lineIndex struct {
-	*publisher.LineIndex
+	*indexing.Lines
 	pages [][]byte
+}
+
+func buildLineIndex(ctx context.Context, r io.Reader, perTask uint32, page func([]byte) error) (*indexing.Lines, error) {
+	return indexing.NewIndexer(perTask, 0, page).Index(ctx, r)
 }
 
 func buildIndex(r io.Reader, perTask uint32) (lineIndex, error) {
 	var x lineIndex
 	var err error
-	x.LineIndex, err = publisher.BuildLineIndex(context.Background(), r, perTask, func(p []byte) error {
+	x.Lines, err = buildLineIndex(context.Background(), r, perTask, func(p []byte) error {
 		x.pages = append(x.pages, bytes.Clone(p))
 		return nil
 	})
@@ -48,7 +52,7 @@ func naiveIndex(text string, perTask int) lineIndex {
 	if lines[len(lines)-1] == "" {
 		lines = lines[:len(lines)-1]
 	}
-	x := lineIndex{LineIndex: &publisher.LineIndex{
+	x := lineIndex{Lines: &indexing.Lines{
 		Blob: task.Sum([]byte(text)), Size: int64(len(text)), PerTask: uint32(perTask), Lines: uint64(len(lines)),
 	}}
 	offset := 0
@@ -72,8 +76,8 @@ func naiveIndex(text string, perTask int) lineIndex {
 
 func sameIndex(t rapid.TB, got, want lineIndex) {
 	t.Helper()
-	if fmt.Sprintf("%+v", *got.LineIndex) != fmt.Sprintf("%+v", *want.LineIndex) {
-		t.Fatalf("got  %+v\nwant %+v", *got.LineIndex, *want.LineIndex)
+	if fmt.Sprintf("%+v", *got.Lines) != fmt.Sprintf("%+v", *want.Lines) {
+		t.Fatalf("got  %+v\nwant %+v", *got.Lines, *want.Lines)
 	}
 	if !slices.EqualFunc(got.pages, want.pages, bytes.Equal) {
 		t.Fatalf("pages differ: got %d, want %d", len(got.pages), len(want.pages))
@@ -109,7 +113,7 @@ func TestBuildLineIndexOfManyPages(t *testing.T) {
 				t.Fatal(err)
 			}
 			sameIndex(t, got, naiveIndex(text, perTask))
-			if err := publisher.CheckLineIndex(t.Context(), lines(got), strings.NewReader(text), got.page); err != nil {
+			if err := indexing.CheckLines(t.Context(), lines(got), strings.NewReader(text), got.page); err != nil {
 				t.Errorf("%d lines a task: a right index is refused: %v", perTask, err)
 			}
 		}
@@ -163,7 +167,7 @@ func (z *zeros) Read(b []byte) (int, error) {
 
 func TestBuildLineIndexRefuses(t *testing.T) {
 	slow.Test(t)
-	const most = publisher.MaxLineRange
+	const most = indexing.MaxLineRange
 	for _, c := range []struct {
 		name    string
 		file    io.Reader
@@ -171,15 +175,14 @@ func TestBuildLineIndexRefuses(t *testing.T) {
 		want    string
 	}{
 		{"empty", strings.NewReader(""), 1, "it is empty"},
-		{"no lines a task", strings.NewReader("a"), 0, "must be at least 1"},
 		{"one endless line", &zeros{}, 1, "line 1 alone exceeds the limit of 64 MiB"},
 		{"a long line after others", io.MultiReader(strings.NewReader("a\nb\n"), &zeros{}), 1, "line 3 alone exceeds the limit of 64 MiB"},
 		{"a line that is one byte too long", io.LimitReader(&zeros{newlineEvery: most + 1}, most+1), 1, "line 1 alone"},
 		{"too many lines", &zeros{newlineEvery: 1 << 20}, 100, "100 lines per task is too many: task 0 would exceed the limit of 64 MiB"},
 	} {
 		_, err := buildIndex(c.file, c.perTask)
-		if !errors.Is(err, publisher.ErrLines) || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: got %v, want ErrLines: %s", c.name, err, c.want)
+		if !errors.Is(err, indexing.ErrLines) || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got %v, want indexing.ErrLines: %s", c.name, err, c.want)
 		}
 	}
 	if _, err := buildIndex(io.LimitReader(&zeros{newlineEvery: most}, most), 1); err != nil {
@@ -192,13 +195,13 @@ func TestBuildLineIndexPassesErrorsOn(t *testing.T) {
 	if _, err := buildIndex(io.MultiReader(strings.NewReader("a\n"), iotest.ErrReader(broken)), 1); !errors.Is(err, broken) {
 		t.Errorf("a failing file: got %v, want its error", err)
 	}
-	_, err := publisher.BuildLineIndex(t.Context(), strings.NewReader("a\n"), 1, func([]byte) error { return broken })
+	_, err := buildLineIndex(t.Context(), strings.NewReader("a\n"), 1, func([]byte) error { return broken })
 	if !errors.Is(err, broken) {
 		t.Errorf("a failing page: got %v, want its error", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := publisher.BuildLineIndex(ctx, &zeros{}, 1, nil); !errors.Is(err, context.Canceled) {
+	if _, err := buildLineIndex(ctx, &zeros{}, 1, nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: got %v", err)
 	}
 }
@@ -268,7 +271,7 @@ func TestCheckLineIndexFindsTampering(t *testing.T) {
 				}
 				w.lines.Index = task.Sum(task.EncodeIndex(list))
 			}
-			err = publisher.CheckLineIndex(t.Context(), w.lines, strings.NewReader(w.text), x.page)
+			err = indexing.CheckLines(t.Context(), w.lines, strings.NewReader(w.text), x.page)
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q in it", err, c.want)
 			}
@@ -287,7 +290,7 @@ func TestCheckLineIndexFindsEveryFlippedByte(t *testing.T) {
 	l := lines(x)
 	for i := range x.pages[0] {
 		x.pages[0][i] ^= 0x10
-		if err := publisher.CheckLineIndex(t.Context(), l, strings.NewReader(text), x.page); !errors.Is(err, task.ErrBadIndex) {
+		if err := indexing.CheckLines(t.Context(), l, strings.NewReader(text), x.page); !errors.Is(err, task.ErrBadIndex) {
 			t.Errorf("byte %d of the page: got %v, want ErrBadIndex", i, err)
 		}
 		x.pages[0][i] ^= 0x10
@@ -295,7 +298,7 @@ func TestCheckLineIndexFindsEveryFlippedByte(t *testing.T) {
 	for i := range len(text) {
 		b := []byte(text)
 		b[i] ^= 0x10
-		if err := publisher.CheckLineIndex(t.Context(), l, bytes.NewReader(b), x.page); !errors.Is(err, task.ErrBadIndex) {
+		if err := indexing.CheckLines(t.Context(), l, bytes.NewReader(b), x.page); !errors.Is(err, task.ErrBadIndex) {
 			t.Errorf("byte %d of the file: got %v, want ErrBadIndex", i, err)
 		}
 	}
@@ -305,17 +308,18 @@ func FuzzLineIndex(f *testing.F) {
 	f.Add([]byte("one\ntwo\r\n\nfour"), uint32(2))
 	f.Add([]byte("\n\n\n"), uint32(1))
 	f.Fuzz(func(t *testing.T, b []byte, perTask uint32) {
+		perTask = max(perTask, 1)
 		x, err := buildIndex(bytes.NewReader(b), perTask)
 		if err != nil {
-			if !errors.Is(err, publisher.ErrLines) {
-				t.Errorf("error %v is no ErrLines", err)
+			if !errors.Is(err, indexing.ErrLines) {
+				t.Errorf("error %v is no indexing.ErrLines", err)
 			}
 			return
 		}
 		if perTask < 1<<20 {
 			sameIndex(t, x, naiveIndex(string(b), int(perTask)))
 		}
-		if err := publisher.CheckLineIndex(t.Context(), lines(x), bytes.NewReader(b), x.page); err != nil {
+		if err := indexing.CheckLines(t.Context(), lines(x), bytes.NewReader(b), x.page); err != nil {
 			t.Errorf("what was built is refused: %v", err)
 		}
 	})
@@ -327,7 +331,7 @@ func BenchmarkBuildLineIndex(b *testing.B) {
 		b.Run(fmt.Sprint(perTask), func(b *testing.B) {
 			b.SetBytes(int64(len(text)))
 			for b.Loop() {
-				if _, err := publisher.BuildLineIndex(b.Context(), bytes.NewReader(text), perTask, func([]byte) error { return nil }); err != nil {
+				if _, err := buildLineIndex(b.Context(), bytes.NewReader(text), perTask, func([]byte) error { return nil }); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -49,7 +49,7 @@ type listMark struct {
 // openList looks at a file before it is cut. The caller closes it.
 func openList(name, path string, perTask, header uint32, exact bool) (*list, error) {
 	if perTask == 0 || perTask > math.MaxUint32-header {
-		return nil, fmt.Errorf("%w: invalid line counts: %d per task and %d in the header", ErrLines, perTask, header)
+		return nil, fmt.Errorf("%w: invalid line counts: %d per task and %d in the header", indexing.ErrLines, perTask, header)
 	}
 	f, local, err := openLocal(path)
 	if err != nil {
@@ -81,10 +81,10 @@ func (l *list) size() int64 {
 // checkText refuses a file that is too large to split, or whose first bytes show that it is not text.
 func checkText(name string, size int64, head []byte) error {
 	if size > task.MaxInputSize {
-		return fmt.Errorf("%w: it is %s; split it into several files and submit a job for each", ErrLines, quantity.Excess(size, task.MaxInputSize))
+		return fmt.Errorf("%w: it is %s; split it into several files and submit a job for each", indexing.ErrLines, quantity.Excess(size, task.MaxInputSize))
 	}
 	if kind, ok := textfile.KindOf(head); ok {
-		return fmt.Errorf("%w: it is %s; %s", ErrLines, kind.Is, kind.Remedy(name))
+		return fmt.Errorf("%w: it is %s; %s", indexing.ErrLines, kind.Is, kind.Remedy(name))
 	}
 	return nil
 }
@@ -154,8 +154,8 @@ func (l *list) countTasks(f io.ReaderAt) error {
 // newline, or none before the last line's end. It reads up to the first one, and what is empty behind that.
 func onlyReturns(r io.Reader) (returns bool, err error) {
 	buf := make([]byte, 64<<10)
-	inside, newline := false, false                   // a return with text behind it; the first newline was read
-	for read := 0; returns || read <= MaxLineRange; { // else the first line is too long in any case
+	inside, newline := false, false                            // a return with text behind it; the first newline was read
+	for read := 0; returns || read <= indexing.MaxLineRange; { // else the first line is too long in any case
 		n, err := r.Read(buf)
 		piece := buf[:n]
 		if !newline {
@@ -205,7 +205,7 @@ func (l *list) leaveEmptyLines(f io.ReaderAt) error {
 		return nil
 	}
 	if l.end > l.begin {
-		return fmt.Errorf("%w: all of its lines are empty; for tasks without input, use split.range", ErrLines)
+		return fmt.Errorf("%w: all of its lines are empty; for tasks without input, use split.range", indexing.ErrLines)
 	}
 	return nil
 }
@@ -224,9 +224,9 @@ func (l *list) takeHeader(f io.ReaderAt) error {
 		i := bytes.IndexByte(b[size:], end)
 		switch {
 		case i < 0 && l.end-l.begin > maxHeader:
-			return fmt.Errorf("%w: its header, which is copied to every task, exceeds the limit of %s (split.lines.header: %d)", ErrLines, quantity.ExactBytesText(maxHeader), l.lines)
+			return fmt.Errorf("%w: its header, which is copied to every task, exceeds the limit of %s (split.lines.header: %d)", indexing.ErrLines, quantity.ExactBytesText(maxHeader), l.lines)
 		case i < 0 || l.begin+int64(size+i+1) == l.end:
-			return fmt.Errorf("%w: it contains only a header (split.lines.header: %d)", ErrLines, l.lines)
+			return fmt.Errorf("%w: it contains only a header (split.lines.header: %d)", indexing.ErrLines, l.lines)
 		}
 		size += i + 1
 	}
@@ -304,7 +304,7 @@ const pagesInMemory = 256 // 12 MiB
 
 // blobs cuts the list by its lines in one pass. Only the first pages of the index are kept, since a job may have gigabytes
 // of them. The others are rebuilt from their parts of the text when they are uploaded.
-func (l *list) blobs(ctx context.Context, count counter) (x *LineIndex, all []Blob, notes []string, err error) {
+func (l *list) blobs(ctx context.Context, count counter) (x *indexing.Lines, all []Blob, notes []string, err error) {
 	var pages []Blob
 	text := l.reader(io.TeeReader(pace.Interruptible(ctx, io.NewSectionReader(l.file, l.begin, l.size())), count), listMark{file: l.begin})
 	text.notes = &listNotes{}
@@ -325,11 +325,10 @@ func (l *list) blobs(ctx context.Context, count counter) (x *LineIndex, all []Bl
 		return nil
 	})
 	indexer.Header, indexer.Expect = l.lines, l.size()
-	made, err := indexer.Index(ctx, text)
+	x, err = indexer.Index(ctx, text)
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	x = (*LineIndex)(made)
 	if !l.exact {
 		notes = text.notes.texts(l.name)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/text/textfile"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
 // planList plans a job over one list, and returns what each task reads of it. The index is
@@ -33,7 +34,7 @@ func planList(t *testing.T, text, split string) (*publisher.Plan, []string, erro
 		d, err := task.PageDigest(blobs[l.Index], n)
 		return blobs[d], err
 	}
-	if err := publisher.CheckLineIndex(t.Context(), l, bytes.NewReader(blobs[l.Blob]), page); err != nil {
+	if err := indexing.CheckLines(t.Context(), l, bytes.NewReader(blobs[l.Blob]), page); err != nil {
 		t.Errorf("%q: a coordinator refuses the index: %v", clip(text), err)
 	}
 	var tasks []string
@@ -120,8 +121,8 @@ func TestListsThatAreRefused(t *testing.T) {
 		{"a long header", strings.Repeat("x", 1<<20) + "\n1\n", "per_task: 1, header: 1", "exceeds the limit of 1 MiB"},
 		{"too many lines", "1\n2\n", "per_task: 4294967295, header: 1", "invalid line counts"},
 	} {
-		if _, got, err := planList(t, c.text, c.split); !errors.Is(err, publisher.ErrLines) || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: got %q, %v, want ErrLines: %s", c.name, got, err, c.want)
+		if _, got, err := planList(t, c.text, c.split); !errors.Is(err, indexing.ErrLines) || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got %q, %v, want indexing.ErrLines: %s", c.name, got, err, c.want)
 		}
 	}
 }
@@ -138,8 +139,8 @@ func TestListsThatAreTooLargeAreNotRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = f.PlanTelling(t.Context(), func(read, _ int64) { t.Errorf("%d bytes were read", read) })
-	if !errors.Is(err, publisher.ErrLines) || !strings.Contains(err.Error(), "bytes, but the limit is") {
+	_, err = f.Chain().PlanWith(t.Context(), publisher.PlanOptions{Progress: func(read, _ int64) { t.Errorf("%d bytes were read", read) }})
+	if !errors.Is(err, indexing.ErrLines) || !strings.Contains(err.Error(), "bytes, but the limit is") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }
@@ -153,7 +154,7 @@ func TestPlanTellsWhatItReads(t *testing.T) {
 		t.Fatal(err)
 	}
 	read, all := int64(0), int64(0)
-	if _, err := f.PlanTelling(t.Context(), func(r, a int64) { read, all = r, a }); err != nil || read != 7 || all != 7 {
+	if _, err := f.Chain().PlanWith(t.Context(), publisher.PlanOptions{Progress: func(r, a int64) { read, all = r, a }}); err != nil || read != 7 || all != 7 {
 		t.Errorf("%d of %d bytes were read, %v; want 7 of 7", read, all, err)
 	}
 }
@@ -238,7 +239,7 @@ func FuzzList(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string, perTask, header uint8) {
 		perTask, header = 1+perTask%5, header%4
 		_, got, err := planList(t, text, fmt.Sprintf("per_task: %d, header: %d", perTask, header))
-		if errors.Is(err, publisher.ErrLines) {
+		if errors.Is(err, indexing.ErrLines) {
 			if _, other := textfile.KindOf([]byte(text[:min(len(text), textfile.Head)])); other {
 				return
 			}

@@ -88,14 +88,14 @@ func (f *JobFile) MissingAdvice(stderr string, setup *task.Setup) string {
 		return ""
 	}
 	if remedy := job.InputRemedy(name); remedy != "" {
-		advice = fmt.Sprintf("%s exists on this machine, but tasks see only their inputs, which are public on a cluster.\nIf the program reads %s\n%s", name, remedy, advice)
+		advice = fmt.Sprintf("%s exists on this machine, but tasks see only their inputs, which volunteers can read.\nIf the program reads %s\n%s", name, remedy, advice)
 	}
 	return strings.TrimSpace(advice)
 }
 
 // InputAdvice is like MissingAdvice, for a job on a cluster whose job file is not at hand. It looks for files in dir.
 func InputAdvice(spec *task.JobSpec, dir, stderr string) string {
-	f := JobFile{Path: commandLine, Dir: dir, Requirements: Requirements{Native: spec.Lock() != nil}}
+	f := JobFile{Path: commandLine, Dir: dir, Requirements: software.Requirements{Native: spec.Lock() != nil}}
 	for _, in := range spec.Inputs {
 		f.Inputs = append(f.Inputs, InputFile{Path: in.Path})
 	}

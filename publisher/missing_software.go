@@ -31,9 +31,6 @@ func LimitAdvice(spec *task.JobSpec, level uint8, exit task.Exit, message string
 	return advice
 }
 
-// ResubmitAdvice is like JobFile.ImportAdvice, for a job on a cluster whose job file is not at hand.
-func ResubmitAdvice(stderr string) string { return resubmitAdvice(stderr) }
-
 // FailureAdvice says what to do about a failed task of the job, going by its standard error.
 func (f *JobFile) FailureAdvice(ctx context.Context, spec *task.JobSpec, level uint8, stderr string) []string {
 	own := *f

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 )
 
 // Reads reports whether path leads to a job file, program, module, table or input that the chain's plan was made from.
@@ -22,7 +21,7 @@ func (c *ChainFile) Reads(plan *ChainPlan, path string) bool {
 		files = append(files, step.modules...)
 	}
 	for _, f := range c.Steps {
-		if cpython.InPackage(f.Dir, f.Packages, path) {
+		if scriptsOf(f.job()).InPackage(path) {
 			return true
 		}
 		files = append(files, f.Path)

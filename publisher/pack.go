@@ -11,8 +11,8 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/params"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -118,7 +118,7 @@ func (p *packer) build(n, size uint64, pick func(k uint64) uint64) (*Plan, error
 	}
 	rows.Seal()
 	packed := *p.plan
-	packed.unpacked, packed.Spec.Split = p.plan, task.Split{Kind: task.SplitTable, Table: &rows.Table}
+	packed.Spec.Split = task.Split{Kind: task.SplitTable, Table: &rows.Table}
 	packed.Blobs = slices.DeleteFunc(slices.Clone(p.plan.Blobs), p.isPage)
 	packed.addPages("of calls", &rows)
 	if rows.Size() > task.MaxTableBytes {
@@ -199,7 +199,7 @@ func (p *packer) trialWork() uint64 {
 	}
 	work := min(max(minTrial, p.rows*trialPerRow), maxTrial)
 	for _, in := range p.plan.Spec.Inputs {
-		if in.Path == cpython.ArchiveName {
+		if in.Path == software.ArchiveName {
 			work += min(importPerByte*uint64(in.Size), 2*maxTrial)
 		}
 	}
@@ -249,10 +249,3 @@ func smallerTasks(size uint64) uint64 {
 func divideUp(a, b uint64) uint64 { return (a + b - 1) / b }
 
 func squareRoot(n uint64) uint64 { return uint64(math.Sqrt(float64(n))) }
-
-// Unpack gives each call a task of its own, for a cluster that does not support packing.
-func (p *ChainPlan) Unpack() {
-	if job := p.steps[0].unpacked; job != nil {
-		p.steps[0], p.Chain.Steps[0].Job, p.Blobs = job, job.Spec, job.Blobs
-	}
-}

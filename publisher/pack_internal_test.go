@@ -54,7 +54,7 @@ func TestChunkSize(t *testing.T) {
 func TestPackedRowsAreRetriedUntilAlone(t *testing.T) {
 	const rows, culprit = 1000, 997
 	for _, size := range []uint64{2, 7, 100, 256, 257, 900, 1 << 40} {
-		first, err := (&JobFile{Checked: true, ChunkSize: size, Split: SplitFile{Kind: task.SplitGrid}}).planner(nil).pack(t.Context(), &Plan{Spec: gridSpec(rows)})
+		first, err := (&JobFile{Checked: true, ChunkSize: size, Split: SplitFile{Kind: task.SplitGrid}}).planner(nil, PlanOptions{}).pack(t.Context(), &Plan{Spec: gridSpec(rows)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -78,7 +78,7 @@ func TestPackedRowsAreRetriedUntilAlone(t *testing.T) {
 }
 
 func TestUnfinishedCallsStayPacked(t *testing.T) {
-	first, err := (&JobFile{Checked: true, ChunkSize: 100, Split: SplitFile{Kind: task.SplitGrid}}).planner(nil).pack(t.Context(), &Plan{Spec: gridSpec(950)})
+	first, err := (&JobFile{Checked: true, ChunkSize: 100, Split: SplitFile{Kind: task.SplitGrid}}).planner(nil, PlanOptions{}).pack(t.Context(), &Plan{Spec: gridSpec(950)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,15 +141,15 @@ func echoRows(t *testing.T, p *Plan, fatal string) []table.Row {
 }
 
 func TestExtendKeepsThePacking(t *testing.T) {
-	first, err := (&JobFile{Checked: true, ChunkSize: 7, Split: SplitFile{Kind: task.SplitGrid}}).planner(nil).pack(t.Context(), &Plan{Spec: gridSpec(10)})
+	first, err := (&JobFile{Checked: true, ChunkSize: 7, Split: SplitFile{Kind: task.SplitGrid}}).planner(nil, PlanOptions{}).pack(t.Context(), &Plan{Spec: gridSpec(10)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	more, err := first.Extend(echoRows(t, first, ""), gridSpec(30).Split, nil)
+	more, err := first.Extension(echoRows(t, first, ""), gridSpec(30).Split, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := echoRows(t, more[0], "")
+	rows := echoRows(t, more.Plans[0], "")
 	if len(rows) != 20 || rows[0].Values[0].Text != "10" || rows[19].Values[0].Text != "29" || rows[19].Task != 2 {
 		t.Errorf("the new rows are %+v", rows)
 	}

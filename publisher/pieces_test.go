@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
 // A large input comes with the list of its pieces, a small one without.
@@ -23,7 +23,7 @@ func TestPlanListsPieces(t *testing.T) {
 		t.Fatalf("inputs %+v", p.Spec.Inputs)
 	}
 	list := task.PieceList(blobs[in.Pieces])
-	if err := publisher.CheckPieces(t.Context(), list, strings.NewReader(large), in.Size); err != nil {
+	if err := indexing.CheckPieces(t.Context(), list, strings.NewReader(large), in.Size); err != nil {
 		t.Error(err)
 	}
 	k, err := p.Spec.Task(task.JobID{1}, 0, 1, nil)
@@ -33,10 +33,10 @@ func TestPlanListsPieces(t *testing.T) {
 	wrong := bytes.Clone(list)
 	wrong[40]++
 	for name, err := range map[string]error{
-		"a wrong digest":   publisher.CheckPieces(t.Context(), wrong, strings.NewReader(large), in.Size),
-		"a short list":     publisher.CheckPieces(t.Context(), list[32:], strings.NewReader(large), in.Size),
-		"a file too short": publisher.CheckPieces(t.Context(), list, strings.NewReader(large[1:]), in.Size),
-		"a file too long":  publisher.CheckPieces(t.Context(), list, strings.NewReader(large+"x"), in.Size),
+		"a wrong digest":   indexing.CheckPieces(t.Context(), wrong, strings.NewReader(large), in.Size),
+		"a short list":     indexing.CheckPieces(t.Context(), list[32:], strings.NewReader(large), in.Size),
+		"a file too short": indexing.CheckPieces(t.Context(), list, strings.NewReader(large[1:]), in.Size),
+		"a file too long":  indexing.CheckPieces(t.Context(), list, strings.NewReader(large+"x"), in.Size),
 	} {
 		if !errors.Is(err, task.ErrBadPieces) {
 			t.Errorf("%s: %v, want ErrBadPieces", name, err)

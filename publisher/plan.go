@@ -4,15 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/numeric"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/indexing"
 	"github.com/sheafgrid/sheaf/validation"
 )
 
@@ -31,16 +32,14 @@ type Plan struct {
 
 	WantsContents bool // it is a trial, and the planner needs Trial.Contents
 
-	Environment *Environment // nil unless one was built
-	Models      []Package    // with the start of each one's commit as its version
+	Environment *software.Environment // nil unless one was built
+	Models      []software.Package    // with the start of each one's commit as its version
 
-	publish       []string           // the private packages that may be uploaded
-	quoted        map[parameter]bool // see JobFile
-	earlier       []Blob             // see EarlierPrograms
-	unpacked      *Plan              // of a packed plan
-	fetched       bool               // it repeats a fetched job, and has no Versions to publish
-	optionalSetup bool               // see NeedsSetup
-	modules       []string           // the paths of the modules that its scripts import
+	publish []string           // the private packages that may be uploaded
+	quoted  map[parameter]bool // see JobFile
+	earlier []Blob             // see EarlierPrograms
+	fetched bool               // it repeats a fetched job, and has no Versions to publish
+	modules []string           // the paths of the modules that its scripts import
 }
 
 // Version is a build of an app that must be published before the job is submitted (protocol.Publish).
@@ -48,7 +47,6 @@ type Version struct {
 	App     string
 	Program task.Digest
 	Meter   uint16
-	Asked   bool // somebody asked for the contract that Meter names
 }
 
 // maxTaskInputs bounds the inputs of a task together, in bytes: volunteers' sandboxes hold them in memory.
@@ -57,31 +55,41 @@ const maxTaskInputs = int64(2) << 30
 // Plan reads the files that the job names. Programs are stripped, and checked as volunteers check them; large files are
 // read once and never kept. Its errors about the files are *JobFileError and name the path that was looked for.
 func (f *JobFile) Plan(ctx context.Context) (*Plan, error) {
-	return f.PlanTelling(ctx, func(int64, int64) {})
-}
-
-// PlanTelling is Plan for somebody who waits: tell is called after each part of the inputs, and of the file that is
-// split by lines, with the bytes that were read and those of all.
-func (f *JobFile) PlanTelling(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
 	if f.Step != nil {
 		return nil, fmt.Errorf("%w: %s has rounds or depends on another job, but only a standalone job can be used here", ErrJobFile, f.Path)
 	}
-	return f.planner(software.Memo{}).plan(ctx, tell)
+	return f.planner(software.Memo{}, PlanOptions{}).plan(ctx)
 }
 
 // planner turns a job file into a Plan. It works on a copy, whose limits and tools it adapts to the job's software.
 type planner struct {
 	JobFile
-	memo        software.Memo
+	memo     software.Memo
+	try      TryTask // this and the next two are those of PlanOptions
+	results  func() (Source, error)
+	progress func(read, all int64)
+
 	environment *software.Environment // set by chooseSoftware, if the job needs one
 	models      software.Models       // also set by chooseSoftware
 	stockEngine bool                  // models.Engine is Sheaf's, and not the user's own build
 	cells       []Blob                // the files in its input columns
 }
 
-func (f *JobFile) planner(memo software.Memo) *planner {
-	pl := &planner{JobFile: *f, memo: memo}
-	pl.Reduce, pl.Proof, pl.Compare, pl.doubts = clone(f.Reduce), clone(f.Proof), clone(f.Compare), slices.Clip(f.doubts)
+func (f *JobFile) planner(memo software.Memo, o PlanOptions) *planner {
+	pl := &planner{JobFile: *f, memo: memo, try: o.Try, results: o.Results, progress: o.Progress}
+	pl.Reduce = clone(f.Reduce)
+	pl.Proof = clone(f.Proof)
+	pl.Compare = clone(f.Compare)
+	pl.doubts = slices.Clip(f.doubts)
+	if reflect.ValueOf(pl.Python).IsZero() {
+		pl.Python = o.Python
+	}
+	if reflect.ValueOf(pl.Environments).IsZero() {
+		pl.Environments = o.Environments
+	}
+	if pl.progress == nil {
+		pl.progress = func(int64, int64) {}
+	}
 	return pl
 }
 
@@ -92,23 +100,21 @@ func clone[T any](p *T) *T {
 	return new(*p)
 }
 
-func (pl *planner) plan(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
+func (pl *planner) plan(ctx context.Context) (*Plan, error) {
 	if err := pl.readCells(ctx); err != nil {
 		return nil, err
 	}
 	if err := pl.chooseSoftware(ctx); err != nil {
 		return nil, err
 	}
-	return pl.assemble(ctx, tell)
+	return pl.assemble(ctx)
 }
 
 // assemble reads the job's programs and inputs, once its software has been chosen.
-func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*Plan, error) {
+func (pl *planner) assemble(ctx context.Context) (*Plan, error) {
 	p := &Plan{Project: pl.Project, Spec: pl.spec(), Keep: pl.Keep, Public: pl.Public, Strict: pl.Check.Bound > 0, quoted: pl.quoted}
 	p.publish = slices.Clip(pl.Requirements.Publish)
-	for _, model := range pl.models.Pinned {
-		p.Models = append(p.Models, Package(model))
-	}
+	p.Models = pl.models.Pinned
 	for _, d := range pl.doubts {
 		if pl.Path != commandLine && d.Line > 0 {
 			d.Text = fmt.Sprintf("%s:%d: %s", pl.Path, d.Line, d.Text)
@@ -119,7 +125,7 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 	if err != nil {
 		return nil, err
 	}
-	if err := pl.planPrograms(ctx, p, runtime, tell); err != nil {
+	if err := pl.planPrograms(ctx, p, runtime); err != nil {
 		return nil, err
 	}
 	if p.Spec.Setup.HasWorkspace() && pl.limitIsDefault("limits", "work") && pl.ChosenLimits.Work == 0 {
@@ -146,8 +152,7 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 	if err := pl.attachToRuntime(ctx, p, runtime); err != nil {
 		return nil, err
 	}
-	read := int64(0)
-	count := func(n int) { read += int64(n); tell(read, all+lines.size()) }
+	count := pl.counting(all + lines.size())
 	archive, err := pl.planTaskInputs(ctx, p, count)
 	if err != nil {
 		return nil, err
@@ -161,7 +166,7 @@ func (pl *planner) assemble(ctx context.Context, tell func(read, all int64)) (*P
 		}
 	}
 	if pl.whole != nil {
-		err = pl.planParts(ctx, p, lines, tell)
+		err = pl.planParts(ctx, p, lines)
 	} else if lines != nil {
 		pl.warnOfCells(ctx, p, lines)
 		err = pl.planLines(ctx, p, lines, count)
@@ -202,7 +207,7 @@ func withBlobs(list, blobs []Blob) []Blob {
 }
 
 // planPrograms adds everything that the publisher signs, starting with the main program.
-func (pl *planner) planPrograms(ctx context.Context, p *Plan, runtime shipped, tell func(read, all int64)) (err error) {
+func (pl *planner) planPrograms(ctx context.Context, p *Plan, runtime shipped) (err error) {
 	spec := &p.Spec
 	add := func(key, name, app string, limits task.Limits) (task.Digest, uint16, error) {
 		program, err := pl.program(key, name, limits, runtime)
@@ -216,7 +221,7 @@ func (pl *planner) planPrograms(ctx context.Context, p *Plan, runtime shipped, t
 	case pl.environment != nil:
 		err = pl.planEnvironment(ctx, p)
 	case pl.Image != "":
-		err = pl.planImage(ctx, p, tell)
+		err = pl.planImage(ctx, p)
 	default:
 		err = pl.planProgram(ctx, p, runtime)
 	}
@@ -240,6 +245,10 @@ func (pl *planner) planPrograms(ctx context.Context, p *Plan, runtime shipped, t
 		spec.Reduce.Program, spec.Reduce.Meter = spec.Program, spec.Meter
 	default:
 		spec.Reduce.Program, spec.Reduce.Meter, err = add("reduce.program", x.Program, x.App, x.Limits)
+		if task.PlatformOf(spec.Reduce.Meter).Native() { // it would need an image, and a job can have only one
+			return pl.fail("reduce.program", "a static executable can reduce only the results of another one for the same architecture; "+
+				"build it for WebAssembly with sheaf cc, or put it into the job's image and run it with reduce.command")
+		}
 	}
 	return err
 }
@@ -248,7 +257,7 @@ func (pl *planner) planPrograms(ctx context.Context, p *Plan, runtime shipped, t
 func (pl *planner) addVersion(p *Plan, app string, program Blob, meter uint16) {
 	p.add(program)
 	if !slices.ContainsFunc(p.Versions, func(v Version) bool { return v.Program == program.Digest }) {
-		p.Versions = append(p.Versions, Version{App: app, Program: program.Digest, Meter: meter, Asked: pl.Contract != ""})
+		p.Versions = append(p.Versions, Version{App: app, Program: program.Digest, Meter: meter})
 	}
 }
 
@@ -268,7 +277,7 @@ func (pl *planner) planNumeric(p *Plan) error {
 
 // program returns a program under the job's contract. For a script, that is the runtime.
 func (pl *planner) program(key, name string, limits task.Limits, runtime shipped) (shipped, error) {
-	if cpython.IsScript(name) {
+	if software.IsScript(name) {
 		if need := uint64(runtime.Info.Memory.Min) * task.WasmPage; need > limits.Memory {
 			return shipped{}, pl.fail(key, "the script %w: Python needs %s of memory to start, but the limit is %s; raise limits.memory",
 				ErrProgram, quantity.BytesText(int64(need)), quantity.BytesText(int64(limits.Memory)))
@@ -319,7 +328,7 @@ func (pl *planner) openLines() (*list, error) {
 // inputRoom is what the inputs of a task may have together, in bytes.
 func (pl *planner) inputRoom() int64 {
 	if pl.Split.Kind == task.SplitLines {
-		return maxTaskInputs - MaxLineRange
+		return maxTaskInputs - indexing.MaxLineRange
 	}
 	return maxTaskInputs
 }

@@ -24,7 +24,7 @@ func TestBackslashesInPathsToInputs(t *testing.T) {
 		{script: `re.split(r".\d*", r"\.")`, arg: `\alpha`},
 	} {
 		dir := jobFolder(t, map[string]string{"s.py": c.script})
-		f, err := publisher.CommandLine{Program: "s.py", Args: strings.Fields(c.arg)}.JobFile(dir)
+		f, err := publisher.CommandLine{Program: "s.py", Args: strings.Fields(c.arg)}.JobFile(t.Context(), dir)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -143,9 +143,16 @@ func TestSplitGivesTheWholeOrIsRefused(t *testing.T) {
 			return out
 		}
 	}
+	hex := func(input string, _ uint64) (out string) {
+		for line := range strings.Lines(input) {
+			out += fmt.Sprintf("%x\n", line)
+		}
+		return out
+	}
 	late := func(ids []string) []string {
 		return slices.DeleteFunc(ids, func(id string) bool { return len(id) < 4 || id < "5" })
 	}
+	sorted := onRows(',', 1, func(ids []string) []string { return slices.Sorted(slices.Values(ids)) })
 	number := onRows(',', 1, func(ids []string) []string { return strings.Fields(numbered("N ", len(ids))) })
 	for _, c := range []struct {
 		what, name, text, keys string
@@ -168,11 +175,10 @@ func TestSplitGivesTheWholeOrIsRefused(t *testing.T) {
 			return slices.DeleteFunc(ids, func(id string) bool { return !strings.HasSuffix(id, "0") && id != "101" })
 		}), ""},
 		{"equal rows", "a.txt", numbered("N\n", 50), "", func(in string, _ uint64) string { return strings.Repeat("yes\n", len(in)/4) }, ""},
-		{"every byte", "a.txt", "\ufeff" + numbered("N\r\n", 50) + "\r\n\r\n", "", func(in string, _ uint64) (out string) {
-			for line := range strings.Lines(in) {
-				out += fmt.Sprintf("%x\n", line)
-			}
-			return out
+		{"every byte", "a.txt", "\ufeff" + numbered("N\r\n", 50) + "\r\n\r\n", "", hex, ""},
+		{"no final newline", "a.txt", numbered("N\n", 25) + "7", "", hex, ""},
+		{"a byte-order mark that is skipped", "a.txt", "\ufeff" + numbered("N\n", 50), "", func(in string, seed uint64) string {
+			return hex(strings.TrimPrefix(in, "\ufeff"), seed)
 		}, ""},
 		{"FASTA", "a.fasta", numbered(">N\nAC\nGT\n", 50), "", lengths, ""},
 		{"other records", "a.txt", numbered(">N\nAC\nGT\nA\n", 50), "", lengths, "records span several lines"},
@@ -181,7 +187,8 @@ func TestSplitGivesTheWholeOrIsRefused(t *testing.T) {
 		{"header: 0", "a.csv", rows[5:], "split: {file: a.csv, header: 0}", onRows(',', 0, same), ""},
 		{"comments", "a.csv", "# a\n# b\n" + rows, "", ids, `gets the header "# a"`},
 		{"header: 3", "a.csv", "# a\n# b\n" + rows, "split: {file: a.csv, header: 3}", ids, ""},
-		{"sorting", "a.csv", rows + "1,a\n", "", onRows(',', 1, func(ids []string) []string { return slices.Sorted(slices.Values(ids)) }), "two copies"},
+		{"sorting", "a.csv", rows + "1,a\n", "", sorted, "two copies"},
+		{"sorting a short file", "a.csv", "id\n" + numbered("N\n", 25) + "120\n", "", sorted, "differs"},
 		{"deduplicating", "a.csv", rows + "100,a\n", "", onRows(',', 1, func(ids []string) (kept []string) {
 			for _, id := range ids {
 				if !slices.Contains(kept, id) {
@@ -194,6 +201,9 @@ func TestSplitGivesTheWholeOrIsRefused(t *testing.T) {
 		{"numbering", "a.csv", rows, "", number, `joined: "100"`},
 		{"random", "a.csv", rows, "", random(ids), ""},
 		{"random and numbering", "a.csv", rows, "", random(number), "differs"},
+		{"a random filter", "a.csv", rows, "", func(input string, seed uint64) string {
+			return ids(input, seed) + strings.Repeat("\nchance", int(seed%3))
+		}, "say how many lines its header has"},
 		{"failing", "a.csv", rows, "", func(string, uint64) string { return "fail" }, "the program's reason"},
 	} {
 		for _, size := range []string{"auto", "3", "25"} {
@@ -226,6 +236,45 @@ func TestSplitGivesTheWholeOrIsRefused(t *testing.T) {
 	}
 }
 
+// also returns a program that writes a second file.
+func also(try publisher.TryTask, name string, content func(p *publisher.Plan) string) publisher.TryTask {
+	return func(ctx context.Context, p *publisher.Plan) (publisher.Trial, error) {
+		trial, err := try(ctx, p)
+		trial.Outputs = append(trial.Outputs, task.OutputFile{Name: task.OutputDir + name})
+		trial.Contents = append(trial.Contents, []byte(content(p)))
+		return trial, err
+	}
+}
+
+func TestSplitIsRefusedIfAFileCannotBeJoined(t *testing.T) {
+	input := func(p *publisher.Plan) string { return inputsOf(t, p)[0] }
+	zipped := func(p *publisher.Plan) string { return gzipped(input(p)) }
+	size := func(p *publisher.Plan) string { return fmt.Sprint(len(input(p))) }
+	echo := filter(func(input string, _ uint64) string { return input }).try(t)
+	for _, c := range []struct {
+		name    string
+		content func(*publisher.Plan) string
+		refusal string
+	}{
+		{"a.parquet", input, "a.parquet cannot be joined"},
+		{"a.gz", zipped, "a.gz cannot be joined"},
+		{"size.json", size, "size.json cannot be joined"},
+		{"a.txt.gz", input, "a.txt.gz cannot be joined: a task's part cannot be decompressed"},
+		{"a.txt.gz", zipped, ""},
+		{"settings.json", func(*publisher.Plan) string { return "{}" }, ""},
+		{"run.log", size, ""},
+	} {
+		_, err := planSplit(t, "in.txt", numbered("N\n", 50), "chunksize: 5\ngather: here", also(echo, c.name, c.content))
+		if (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
+			t.Errorf("%s: got %v, want %q", c.name, err, c.refusal)
+		}
+	}
+	p, err := planSplit(t, "in.txt", numbered("N\n", 50), "chunksize: 5", also(echo, "a.parquet", input))
+	if err != nil || !strings.Contains(fmt.Sprint(p.Warnings), "--out keeps each task's part") {
+		t.Errorf("without gathering: got %v, want only a warning", err)
+	}
+}
+
 func TestSplitThatCannotBeTried(t *testing.T) {
 	elsewhere := func(context.Context, *publisher.Plan) (publisher.Trial, error) {
 		return publisher.Trial{Lost: true}, nil
@@ -234,7 +283,10 @@ func TestSplitThatCannotBeTried(t *testing.T) {
 	if _, err := planSplit(t, "a.csv", rows, "", elsewhere); err == nil || !strings.Contains(err.Error(), "say how many lines its header has") {
 		t.Errorf("got %v, want no guess at the header", err)
 	}
-	p, err := planSplit(t, "a.csv", rows, "split: {file: a.csv, header: 0}", elsewhere)
+	if _, err := planSplit(t, "a.txt", rows, "", elsewhere); err == nil || !strings.Contains(err.Error(), "set chunksize to the number of lines") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	p, err := planSplit(t, "a.csv", rows, "chunksize: 2\nsplit: {file: a.csv, header: 0}", elsewhere)
 	if err != nil || p.Spec.Count(0) != 32 || !strings.Contains(strings.Join(p.Warnings, "\n"), "cannot be tested") {
 		t.Errorf("got %+v, %v; want 32 tasks and a warning", p, err)
 	}

@@ -12,35 +12,13 @@ import (
 // environmentApp names all environments of a project.
 const environmentApp = "environment"
 
-// EnvironmentTools connects the building of an environment to its caller. Any field may be nil.
-type EnvironmentTools struct {
-	Check    func(context.Context) error        // is called first; an error prevents the build
-	Progress func(step string, done, total int) // total is 0 for a step that cannot be counted
-	Say      func(format string, args ...any)   // is told where the job runs
-}
-
-// Environment describes the image that was built from a job's requirements.
-type Environment struct {
-	Python   string   // the full version, or ""
-	Modules  []string // the top-level names that Python can import
-	Packages []Package
-}
-
-// Package is a package in an Environment, or a model.
-type Package struct {
-	Name, Version string
-	Private       string // the private index or local path that it comes from, or ""
-}
-
 // chooseSoftware fetches the job's models, builds its environment if it needs one, selects the runtime for the scripts that
 // run in WebAssembly, and adapts the default limits to both.
 func (pl *planner) chooseSoftware(ctx context.Context) (err error) {
 	if pl.models, err = scriptsOf(pl.job()).FetchModels(ctx); err != nil {
 		return err
 	}
-	for _, in := range pl.models.Inputs {
-		pl.Inputs = append(slices.Clip(pl.Inputs), InputFile(in))
-	}
+	pl.Inputs = slices.Concat(pl.Inputs, pl.models.Inputs)
 	if pl.models.Env != nil {
 		pl.Env = MergeEnv(pl.models.Env, pl.Env)
 	}
@@ -98,12 +76,12 @@ func (pl *planner) reducesInImage() bool {
 
 // PlanEnvironment is like Plan for a job that needs an environment, and returns nil for any other job.
 func (f *JobFile) PlanEnvironment(ctx context.Context) (*Plan, error) {
-	pl := f.planner(software.Memo{})
+	pl := f.planner(software.Memo{}, PlanOptions{})
 	if err := pl.chooseSoftware(ctx); err != nil {
 		return nil, err
 	}
 	if pl.environment != nil {
-		return pl.assemble(ctx, func(int64, int64) {})
+		return pl.assemble(ctx)
 	}
 	for _, doubt := range pl.doubts[len(f.doubts):] {
 		pl.job().Say("%s", doubt.Text)
@@ -117,10 +95,7 @@ func (pl *planner) planEnvironment(ctx context.Context, p *Plan) error {
 	manifest := p.addImage(&e.Image, "the environment", "")
 	e.Warnings = nil // other steps need not repeat them
 	p.Spec.Inputs = append(p.Spec.Inputs, p.memoryInput(task.LockInput, e.Lock))
-	p.Environment = &Environment{Python: e.Python, Modules: e.Modules}
-	for _, locked := range e.Packages {
-		p.Environment.Packages = append(p.Environment.Packages, Package(locked))
-	}
+	p.Environment = e
 	err := pl.attach(ctx, p, job.Main, nil, &p.Spec.Args, &p.Spec.Inputs)
 	if to := p.Spec.Reduce; err == nil && pl.reducesInImage() {
 		err = pl.attach(ctx, p, job.Reduce, nil, &to.Args, &to.Inputs)

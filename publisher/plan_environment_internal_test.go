@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -13,7 +14,7 @@ func TestRetryInAnEnvironmentKeepsItsLimits(t *testing.T) {
 	old.Limits = task.Limits{Work: 1, Memory: 2 << 30, Output: 1 << 28, Wall: 36e6, Deadline: 72e6}
 	want := old.Limits
 	want.Work = 36e12
-	build := Plan{Spec: gridSpec(1), Environment: &Environment{}}
+	build := Plan{Spec: gridSpec(1), Environment: &software.Environment{}}
 	if got := build.InPlaceOf(&old).Spec.Limits; got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -21,13 +22,13 @@ func TestRetryInAnEnvironmentKeepsItsLimits(t *testing.T) {
 
 func TestDerivedPlansNeedConsent(t *testing.T) {
 	old := gridSpec(4)
-	plan := &Plan{Spec: old, Environment: &Environment{Packages: []Package{{Name: "lab", Private: "./lab"}}}}
-	packed, err := (&JobFile{ChunkSize: 2, Checked: true, Split: SplitFile{Kind: task.SplitGrid}}).planner(nil).pack(t.Context(), plan)
+	plan := &Plan{Spec: old, Environment: &software.Environment{Packages: []software.Package{{Name: "lab", Private: "./lab"}}}}
+	packed, err := (&JobFile{ChunkSize: 2, Checked: true, Split: SplitFile{Kind: task.SplitGrid}}).planner(nil, PlanOptions{}).pack(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, derived := range map[string]interface {
-		Consent(func(Package) error) error
+		Consent(func(software.Package) error) error
 	}{
 		"packed": packed, "retried": plan.InPlaceOf(&old), "extended": plan.continuing(&table.Row{Spec: &old}),
 		"chained": &ChainPlan{steps: []*Plan{{}, plan}},

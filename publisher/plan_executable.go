@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -17,7 +16,7 @@ func (pl *planner) planProgram(ctx context.Context, p *Plan, runtime shipped) er
 		return err
 	case main.Platform().Native():
 		return pl.planExecutable(ctx, p, main, runtime)
-	case pl.ImageVersion != 0 && !cpython.IsScript(pl.Program): // a script gets an environment only if it needs one
+	case pl.ImageVersion != 0 && !software.IsScript(pl.Program): // a script gets an environment only if it needs one
 		return pl.fail("image_version", "this key applies only to images, environments and native programs; remove it")
 	}
 	pl.addVersion(p, pl.App, main.blob, main.Meter)

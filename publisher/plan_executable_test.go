@@ -41,6 +41,24 @@ func TestStaticExecutablesRunInAnImage(t *testing.T) {
 	}
 }
 
+func TestNoExecutableRunsWithoutAnImage(t *testing.T) {
+	files := map[string]string{
+		"a.wasm": string(program), "amd": string(greeter.Hello(task.MeterLinuxAMD64)), "arm": string(greeter.Hello(task.MeterLinuxARM64)),
+	}
+	for keys, want := range map[string]string{
+		"program: a.wasm, reduce: {program: amd}": "reduce.program: a static executable can reduce only",
+		"program: arm, reduce: {program: amd}":    "reduce.program: a static executable can reduce only",
+		"program: amd, compare: {program: amd}":   "cannot compare results; build it for WebAssembly",
+		"program: amd, check: {proof: amd}":       "build the checker for WebAssembly",
+	} {
+		files["job.yaml"] = "{split: {range: {to: 10, step: 1}}, " + keys + "}"
+		_, err := plan(jobFolder(t, files))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", keys, err, want)
+		}
+	}
+}
+
 func TestANewExecutableKeepsTheOldArguments(t *testing.T) {
 	build := planExecutable(t, "")
 	stored := task.JobSpec{Meter: task.MeterLinuxAMD64, Args: []string{"{x}"}}

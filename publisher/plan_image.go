@@ -2,15 +2,13 @@ package publisher
 
 import (
 	"context"
-	"errors"
 
 	"github.com/sheafgrid/sheaf/publisher/software"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 // planImage makes the job's own image its program.
-func (pl *planner) planImage(ctx context.Context, p *Plan, tell func(read, all int64)) error {
-	image, err := readImage(ctx, pl.job(), tell)
+func (pl *planner) planImage(ctx context.Context, p *Plan) error {
+	image, err := readImage(ctx, pl.job(), pl.progress)
 	if err != nil {
 		return err
 	}
@@ -38,11 +36,4 @@ func (p *ChainPlan) EarlierPrograms() (blobs []Blob) {
 		blobs = append(blobs, step.earlier...)
 	}
 	return blobs
-}
-
-// FitOldCluster always returns an error.
-//
-// Deprecated: An image no longer falls back to an older version, under which its tasks could give other results.
-func (v *Version) FitOldCluster([]*task.JobSpec) (manifest Blob, warning string, err error) {
-	return Blob{}, "", errors.ErrUnsupported
 }

@@ -57,7 +57,7 @@ func TestArgumentsThatNameLocalFiles(t *testing.T) {
 		command, table, _ := strings.Cut(command, " --table ")
 		before, after, _ := strings.Cut(command, " -- ")
 		words := strings.Fields(before)
-		f, err := publisher.CommandLine{Program: words[0], Args: words[1:], Flags: strings.Fields(after), Table: table, Inputs: strings.Fields(inputs)}.JobFile(dir)
+		f, err := publisher.CommandLine{Program: words[0], Args: words[1:], Flags: strings.Fields(after), Table: table, Inputs: strings.Fields(inputs)}.JobFile(t.Context(), dir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,7 +69,7 @@ func TestArgumentsThatNameLocalFiles(t *testing.T) {
 }
 
 func TestAdviceAboutMissingFiles(t *testing.T) {
-	f, err := publisher.CommandLine{Program: "s.py"}.JobFile(jobFolder(t, map[string]string{"s.py": "", "settings": "", "data/1": ""}))
+	f, err := publisher.CommandLine{Program: "s.py"}.JobFile(t.Context(), jobFolder(t, map[string]string{"s.py": "", "settings": "", "data/1": ""}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +108,7 @@ func TestAdviceAboutFilesMissingOnACluster(t *testing.T) {
 func TestReadingAScriptCanBeCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := (publisher.CommandLine{Program: "s.py"}).JobFileContext(ctx, jobFolder(t, map[string]string{"s.py": ""})); !errors.Is(err, ctx.Err()) {
+	if _, err := (publisher.CommandLine{Program: "s.py"}).JobFile(ctx, jobFolder(t, map[string]string{"s.py": ""})); !errors.Is(err, ctx.Err()) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -130,7 +130,7 @@ func TestPlanOfModules(t *testing.T) {
 		{"", "p/fit.py", "not the name of a module"},
 		{"p/fit.py", "q.fit", "correct one of them"},
 	} {
-		f, err := publisher.CommandLine{Program: c.program, Module: c.module, Args: []string{"n=1,2"}, Runtime: "c.wasm"}.JobFile(dir)
+		f, err := publisher.CommandLine{Program: c.program, Module: c.module, Args: []string{"n=1,2"}, Runtime: "c.wasm"}.JobFile(t.Context(), dir)
 		var plan *publisher.Plan
 		if err == nil {
 			plan, err = f.Plan(t.Context())

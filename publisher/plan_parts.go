@@ -52,7 +52,7 @@ func (r *yamlReader) whole(n *yaml.Node, f *JobFile) SplitFile {
 	in.Path = cmp.Or(in.Path, filepath.Base(f.local(name)))
 	if !fsutil.IsDir(f.local(name)) {
 		lines := LinesFile{Path: in.Path, File: name, PerTask: math.MaxInt32}
-		if join.IsTable(unzipped(name)) {
+		if join.IsTable(name) {
 			lines.Header, f.whole.guessed = 1, k["header"] == nil
 		}
 		lines.Header = uint32(r.unsigned("split.header", k["header"], uint64(lines.Header), 0, 1000, "0"))
@@ -83,19 +83,19 @@ func (f *JobFile) isSplit(in InputFile) bool {
 }
 
 // planParts divides the whole among tasks. Everything else must have been planned, so that they can be tried.
-func (pl *planner) planParts(ctx context.Context, p *Plan, requests *list, tell func(read, all int64)) error {
+func (pl *planner) planParts(ctx context.Context, p *Plan, requests *list) error {
 	p.Spec.Part = 1 // until it has been chosen
 	switch {
 	case pl.whole.files != nil:
-		return pl.planFiles(ctx, p, tell)
+		return pl.planFiles(ctx, p)
 	case requests == nil:
-		return pl.planRecords(ctx, p, tell)
+		return pl.planRecords(ctx, p)
 	}
 	if err := pl.checkRequests(ctx, p, requests); err != nil {
 		return err
 	}
 	r := records{path: pl.Split.Lines.Path}
-	s, err := r.sample(r.divide(requests.body(ctx)))
+	s, err := r.sample(r.divide(pl.body(ctx, requests)))
 	if err != nil {
 		return pl.fileError("split", pl.whole.name, err)
 	}
@@ -103,15 +103,15 @@ func (pl *planner) planParts(ctx context.Context, p *Plan, requests *list, tell 
 		return err
 	}
 	requests.perTask = uint32(p.Spec.Part)
-	return pl.planLines(ctx, p, requests, counting(requests.size(), tell))
+	return pl.planLines(ctx, p, requests, pl.counting(requests.size()))
 }
 
-// counting returns a counter for one pass over so many bytes.
-func counting(all int64, tell func(read, all int64)) counter {
+// counting returns a counter that reports the progress of one pass over so many bytes.
+func (pl *planner) counting(all int64) counter {
 	read := int64(0)
 	return func(n int) {
 		read += int64(n)
-		tell(min(read, all), all)
+		pl.progress(min(read, all), all)
 	}
 }
 
@@ -121,6 +121,9 @@ type sample[T any] struct {
 	spaced []T // evenly spaced items
 	count  uint64
 	input  func(trial *Plan, items []T) (task.Input, error) // adds a part with these items
+
+	// movable returns some items of a file in a form that may stand anywhere in it, and whether that has changed them.
+	movable func(items []T) ([]T, bool)
 
 	// Any fit consecutive items have room in a task, because they lie in two neighbouring runs that each fill at most half.
 	fit      uint64
@@ -152,7 +155,7 @@ func (s *sample[T]) choosePart(ctx context.Context, pl *planner, p *Plan, most u
 const maxPart = 256 << 20
 
 // planFiles gives each task an archive of its files.
-func (pl *planner) planFiles(ctx context.Context, p *Plan, tell func(read, all int64)) error {
+func (pl *planner) planFiles(ctx context.Context, p *Plan) error {
 	files := pl.whole.files
 	if p.Spec.Setup.OrZero().Archive != "" {
 		return pl.fail("split", "a job that splits a directory can have only %d other input files; pack some into a zip file", task.MaxInputs)
@@ -166,7 +169,7 @@ func (pl *planner) planFiles(ctx context.Context, p *Plan, tell func(read, all i
 	}
 	setup := p.Spec.Setup.OrZero()
 	setup.Archive = archivePath
-	p.Spec.Setup, p.optionalSetup = &setup, false
+	p.Spec.Setup = &setup
 	room := maxTaskInputs - p.Spec.InputBytes()
 	s := sample[InputFile]{first: files, spaced: files, fit: maxPart * uint64(len(files)) / uint64(total+1)}
 	s.input = func(trial *Plan, files []InputFile) (task.Input, error) {
@@ -187,7 +190,7 @@ func (pl *planner) planFiles(ctx context.Context, p *Plan, tell func(read, all i
 		return err
 	}
 	var parts []partBlob
-	count := counting(total, tell)
+	count := pl.counting(total)
 	for part := range slices.Chunk(files, int(p.Spec.Part)) {
 		a, err := pl.archive(ctx, part, 0, count)
 		if err != nil {
@@ -233,9 +236,10 @@ func spread[T any](items []T, n uint64) (some []T) {
 	return some
 }
 
-// body returns the lines behind the header, as tasks get them.
-func (l *list) body(ctx context.Context) io.Reader {
+// body returns the lines behind the header, as tasks get them. Reading them reports its progress.
+func (pl *planner) body(ctx context.Context, l *list) io.Reader {
 	plain := *l
 	plain.header = nil
-	return plain.reader(pace.Interruptible(ctx, io.NewSectionReader(l.file, l.begin, l.size())), listMark{})
+	text := pace.Interruptible(ctx, io.NewSectionReader(l.file, l.begin, l.size()))
+	return plain.reader(io.TeeReader(text, pl.counting(l.size())), listMark{})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -57,14 +58,14 @@ func hideApps(versions []Version) {
 // Consent returns an error if submitting the plan would publish a private package or model without the user's permission. If
 // ask is not nil, it is called for each such package, and gives that permission by returning nil.
 // It also refuses a plan that repeats a fetched job.
-func (p *Plan) Consent(ask func(Package) error) error {
+func (p *Plan) Consent(ask func(software.Package) error) error {
 	if p.fetched {
 		return errRepeatFile
 	}
 	var names, origins []string
-	for _, private := range slices.Concat(cmp.Or(p.Environment, &Environment{}).Packages, p.Models) {
+	for _, private := range slices.Concat(cmp.Or(p.Environment, &software.Environment{}).Packages, p.Models) {
 		switch {
-		case private.Private == "" || slices.ContainsFunc(p.publish, private.isNamed):
+		case private.Private == "" || isListed(private, p.publish):
 		case ask == nil:
 			names, origins = append(names, private.Name), append(origins, private.Name+" (from "+private.Private+")")
 		default:
@@ -81,13 +82,14 @@ func (p *Plan) Consent(ask func(Package) error) error {
 		strings.Join(origins, ", "), strings.Join(names, ","), strings.Join(names, ", "))
 }
 
-func (p Package) isNamed(name string) bool {
+// isListed reports whether a package has one of some names, however they are spelled.
+func isListed(p software.Package, names []string) bool {
 	dashes := strings.NewReplacer("_", "-", ".", "-")
-	return strings.EqualFold(dashes.Replace(p.Name), dashes.Replace(name))
+	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(dashes.Replace(p.Name), dashes.Replace(name)) })
 }
 
 // Consent is Plan.Consent for every step. It asks about each package once.
-func (p *ChainPlan) Consent(ask func(Package) error) error {
+func (p *ChainPlan) Consent(ask func(software.Package) error) error {
 	var allowed []string
 	for _, step := range p.steps {
 		step.publish = slices.Concat(step.publish, allowed)
@@ -95,9 +97,6 @@ func (p *ChainPlan) Consent(ask func(Package) error) error {
 			return err
 		}
 		allowed = step.publish
-		if step.unpacked != nil {
-			step.unpacked.publish = allowed
-		}
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -20,19 +19,19 @@ func (pl *planner) chooseStack(ctx context.Context) (err error) {
 		return nil
 	}
 	pl.Python.Stack, err = scriptsOf(job).ChooseStack(ctx)
-	if err != nil || pl.Python.Stack == cpython.Numpy {
+	if err != nil || pl.Python.Stack == software.Numpy {
 		return err
 	}
-	if cpython.IsScript(job.Main.Name) {
+	if software.IsScript(job.Main.Name) {
 		pl.allowForLibraries(&pl.Limits, "limits", pl.ChosenLimits)
 	}
-	if cpython.IsScript(job.Reduce.Name) {
+	if software.IsScript(job.Reduce.Name) {
 		pl.allowForLibraries(&pl.Reduce.Limits, "reduce.limits", task.Limits{})
 	}
-	if cpython.IsScript(job.Proof.Name) {
+	if software.IsScript(job.Proof.Name) {
 		pl.allowForLibraries(&pl.Proof.Limits, "check.limits", task.Limits{})
 	}
-	if cpython.IsScript(job.Compare.Name) {
+	if software.IsScript(job.Compare.Name) {
 		pl.allowForLibraries(&pl.Compare.Limits, "compare.limits", task.Limits{})
 	}
 	return nil
@@ -45,7 +44,8 @@ func (pl *planner) loadRuntime(ctx context.Context) (runtime shipped, err error)
 	}
 	path := pl.local(pl.Runtime)
 	if pl.Runtime == "" {
-		path, err = software.Once(pl.memo, func() (string, error) { return pl.Python.Runtime(ctx) }, "path of the runtime", pl.Python.Stack)
+		find := func() (string, error) { return scriptsOf(pl.job()).RuntimePath(ctx) }
+		path, err = software.Once(pl.memo, find, "path of the runtime", pl.Python.Stack)
 		if err != nil {
 			return runtime, err
 		}

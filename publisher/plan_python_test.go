@@ -81,7 +81,7 @@ func TestModulesAndPackagesCountAsInputs(t *testing.T) {
 	dir := jobFolder(t, map[string]string{
 		"src/a.py": "import b", "src/b.py": "", "lib/__init__.py": "", "lib/rates.csv": "1", "one.py": "", "src/out.csv": "", "c.wasm": string(numeric.Program()),
 	})
-	f, err := publisher.CommandLine{Program: "src/a.py", Packages: []string{"./lib", "one"}, Runtime: "c.wasm"}.JobFile(dir)
+	f, err := publisher.CommandLine{Program: "src/a.py", Packages: []string{"./lib", "one"}, Runtime: "c.wasm"}.JobFile(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}

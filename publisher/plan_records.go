@@ -14,11 +14,12 @@ import (
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/publisher/join"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
 // planRecords divides a file among tasks. If each record is a line, they read ranges of one blob. Otherwise each gets
 // a blob of its own.
-func (pl *planner) planRecords(ctx context.Context, p *Plan, tell func(read, all int64)) error {
+func (pl *planner) planRecords(ctx context.Context, p *Plan) error {
 	l := pl.Split.Lines
 	file, local, err := openLocal(pl.local(l.File))
 	if err != nil {
@@ -26,15 +27,15 @@ func (pl *planner) planRecords(ctx context.Context, p *Plan, tell func(read, all
 	}
 	_ = file.Close() // it was not read
 	r := records{name: unzipped(l.File), path: l.Path, local: local, headerLines: int(l.Header)}
-	s, err := r.sample(r.all(ctx, counting(local.size, tell)))
+	s, err := r.sample(r.all(ctx, pl.counting(local.size)))
 	switch {
 	case err != nil:
 	case len(r.header) > maxHeader:
-		err = fmt.Errorf("%w: its header, which is copied to every task, exceeds the limit of %s", ErrLines, quantity.ExactBytesText(maxHeader))
+		err = fmt.Errorf("%w: its header, which is copied to every task, exceeds the limit of %s", indexing.ErrLines, quantity.ExactBytesText(maxHeader))
 	case s.count == 0 && len(r.header) > 0:
-		err = fmt.Errorf("%w: it contains only a header; if that is data, give 0 lines of header with %s", ErrLines, pl.headerOption())
+		err = fmt.Errorf("%w: it contains only a header; if that is data, give 0 lines of header with %s", indexing.ErrLines, pl.headerOption())
 	case s.count == 0:
-		err = fmt.Errorf("%w: it is empty, so there is nothing to compute", ErrLines)
+		err = fmt.Errorf("%w: it is empty, so there is nothing to compute", indexing.ErrLines)
 	}
 	if err != nil {
 		return pl.fileError("split", l.File, err)
@@ -54,7 +55,7 @@ func (pl *planner) planRecords(ctx context.Context, p *Plan, tell func(read, all
 	if err := s.plan(ctx, pl, p, math.MaxInt32); err != nil {
 		return err
 	}
-	count := counting(local.size, tell)
+	count := pl.counting(local.size)
 	if !byLines {
 		parts, err := r.parts(ctx, p.Spec.Part, s.count, count)
 		if err != nil {
@@ -82,13 +83,13 @@ func (r *records) parts(ctx context.Context, size, all uint64, count counter) (p
 	for record := range r.all(ctx, count) {
 		body = append(body, record...)
 		read++
-		tooLong := len(r.header)+len(body) > MaxLineRange
+		tooLong := len(r.header)+len(body) > indexing.MaxLineRange
 		if read%size != 0 && read != all && !tooLong {
 			continue
 		}
 		name := fmt.Sprintf("%d to %d", uint64(len(parts))*size+1, read)
 		if tooLong {
-			return nil, fmt.Errorf("%w: records %s exceed the limit of %s per task; lower chunksize", ErrLines, name, quantity.BytesText(MaxLineRange))
+			return nil, fmt.Errorf("%w: records %s exceed the limit of %s per task; lower chunksize", indexing.ErrLines, name, quantity.BytesText(indexing.MaxLineRange))
 		}
 		part := r.file(body)
 		if _, err := spool.Write(part); err != nil {
@@ -126,7 +127,7 @@ func (pl *planner) warnOfCells(ctx context.Context, p *Plan, lines *list) {
 	if !join.IsTable(lines.name) {
 		return
 	}
-	for row := range new(records).rows(lines.body(ctx)) {
+	for row := range new(records).rows(pl.body(ctx, lines)) {
 		if row = bytes.TrimSpace(row); bytes.Contains(row, []byte("\n")) {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("%s: the row %.40q has several lines, which may go to different tasks; to divide the file between rows, write split: %[1]s", lines.name, row))
 			return

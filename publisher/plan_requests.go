@@ -58,7 +58,7 @@ const noGoodRequest = "every request would fail" // the start of the runtime's m
 
 // tryRequests has the runtime check the lines that start within size bytes. It also returns the runtime's message.
 func (pl *planner) tryRequests(ctx context.Context, p *Plan, lines *list, size int64) (_ Trial, said string, _ error) {
-	body := bufio.NewReader(lines.body(ctx))
+	body := bufio.NewReader(pl.body(ctx, lines))
 	first, err := io.ReadAll(io.LimitReader(body, size))
 	if err != nil {
 		return Trial{}, "", err
@@ -76,12 +76,10 @@ func (pl *planner) tryRequests(ctx context.Context, p *Plan, lines *list, size i
 // checkRequests refuses what no task could answer, warns of bad requests, and sets the default memory limit. To learn all that, it
 // loads the model.
 func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) error {
-	if err := pl.models.CheckRequests(lines.body(ctx)); err != nil {
+	if err := pl.models.CheckRequests(pl.body(ctx, lines)); err != nil {
 		return pl.fileError("program", pl.whole.name, err)
 	}
-	if tell := pl.Environments.Progress; tell != nil {
-		tell("Loading the model", 0, 0)
-	}
+	pl.tell("Loading the model")
 	loaded, said, err := pl.tryRequests(ctx, p, lines, checkedBytes)
 	if strings.HasPrefix(said, noGoodRequest) && lines.size() > checkedBytes {
 		loaded, said, err = pl.tryRequests(ctx, p, lines, searchedBytes)

@@ -32,9 +32,12 @@ func (pl *planner) planSetup(ctx context.Context, p *Plan, archive string, large
 		inputs = append(inputs, task.ResultsDir)
 	}
 	script := scriptsOf(pl.job())
-	dirs, warnings := pl.outputDirs(ctx, script, inputs)
-	p.Spec.Setup, p.optionalSetup = pl.setup(script.TaskEnv(ctx, inputs), dirs, archive, largeInputs), named == nil
-	p.Warnings = slices.Concat(p.Warnings, secretWarnings(pl.Env), warnings, script.SetupWarnings(ctx, &p.Spec))
+	dirs, warnings, err := pl.outputDirs(ctx, script, inputs)
+	if err != nil {
+		return err
+	}
+	p.Spec.Setup = pl.setup(script.TaskEnv(ctx, inputs), dirs, archive, largeInputs)
+	p.Warnings = slices.Concat(p.Warnings, SecretWarnings(pl.Env), warnings, script.SetupWarnings(ctx, &p.Spec))
 	if w := pl.Workspace; w.Checkpoint && (w.Counts(task.OutputStdout) || w.Counts(task.OutputStderr)) {
 		p.Warnings = append(p.Warnings, "What a task prints counts as its result, but an interrupted task loses what it had printed. "+
 			"Unless the program prints only at its end, write to files instead, and list just those under results.")
@@ -50,12 +53,13 @@ func (pl *planner) readsResults() bool {
 // OutputDirs returns the directories that tasks start with: those of f.Mkdir, and for a script, the local directories
 // that it writes to. inputs are the paths of the tasks' input files.
 func (f *JobFile) OutputDirs(ctx context.Context, inputs []string) (dirs, warnings []string) {
-	return f.outputDirs(ctx, scriptsOf(f.job()), inputs)
+	dirs, warnings, _ = f.outputDirs(ctx, scriptsOf(f.job()), inputs) // a warning names the same files
+	return dirs, warnings
 }
 
-func (f *JobFile) outputDirs(ctx context.Context, script software.Scripts, inputs []string) (dirs, warnings []string) {
-	dirs, warnings = script.OutputDirs(ctx, inputs, isFetched)
-	return dirs, append(backslashWarnings(append(f.values(), script.Literals(ctx)...), inputs), warnings...)
+func (f *JobFile) outputDirs(ctx context.Context, script software.Scripts, inputs []string) (dirs, warnings []string, err error) {
+	dirs, warnings, err = script.OutputDirs(ctx, inputs, isFetched)
+	return dirs, append(backslashWarnings(append(f.values(), script.Literals(ctx)...), inputs), warnings...), err
 }
 
 // TaskEnv returns the variables of the job's tasks, given the paths of their inputs. For a script in an environment that
@@ -122,20 +126,6 @@ func (f *JobFile) taskWords(yield func([]string) bool) {
 		yield(f.values())
 	}
 }
-
-// WritesBeside returns the script's subdirectory if it writes files beside itself, and otherwise "". only reports whether
-// all of its files go there.
-func (f *JobFile) WritesBeside(ctx context.Context) (dir string, only bool) {
-	out := scriptsOf(f.job()).Outputs(ctx)
-	return out.Beside, out.Only
-}
-
-// NeedsSetup reports whether the job's task.Setup has more than the directories that were found beside its script. If
-// not, the job can be submitted without it to an older cluster.
-func (p *Plan) NeedsSetup() bool { return p.Spec.Setup != nil && !p.optionalSetup }
-
-// NeedsSetup reports whether any step needs its task.Setup.
-func (p *ChainPlan) NeedsSetup() bool { return slices.ContainsFunc(p.steps, (*Plan).NeedsSetup) }
 
 // KeepDirsOf gives an ordinary job the directories of the run saved in out, if that run had no failures and differs in
 // nothing else. Gathering creates directories, which would otherwise turn a repeated command into another job.

@@ -21,6 +21,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
 // program is the smallest one that volunteers run: it does nothing.
@@ -229,7 +230,7 @@ func TestPlanLines(t *testing.T) {
 	if len(blobs) != 6 {
 		t.Errorf("got %d blobs, want 6: program, input, lines, two pages, the list", len(blobs))
 	}
-	err := publisher.CheckLineIndex(t.Context(), l, bytes.NewReader(blobs[l.Blob]), func(n uint64) ([]byte, error) {
+	err := indexing.CheckLines(t.Context(), l, bytes.NewReader(blobs[l.Blob]), func(n uint64) ([]byte, error) {
 		d, err := task.PageDigest(blobs[l.Index], n)
 		return blobs[d], err
 	})
@@ -259,8 +260,8 @@ func TestPlanRefuses(t *testing.T) {
 		{"reduction", map[string]string{"job.yaml": job + "reduce:\n  program: b.wasm\n", "a.wasm": string(program), "b.wasm": "x"}, wasm.ErrNotWasm, []string{"job.yaml:5: reduce.program:"}},
 		{"no input", map[string]string{"job.yaml": job + "inputs: [in/x.csv]\n", "a.wasm": string(program)}, fs.ErrNotExist, []string{"job.yaml:4: inputs[0]: cannot find ", filepath.Join("in", "x.csv")}},
 		{"no absolute input", map[string]string{"job.yaml": job + "inputs: [{path: x, file: /no/such}]\n", "a.wasm": string(program)}, fs.ErrNotExist, []string{"inputs[0]: cannot find", "such"}},
-		{"empty lines", map[string]string{"job.yaml": lines, "a.wasm": string(program), "l.txt": ""}, publisher.ErrLines, []string{"job.yaml:3: split.lines.file", "it is empty"}},
-		{"UTF-16", map[string]string{"job.yaml": lines, "a.wasm": string(program), "l.txt": "\xff\xfea\x00\n\x00"}, publisher.ErrLines, []string{"UTF-16", "UTF-8"}},
+		{"empty lines", map[string]string{"job.yaml": lines, "a.wasm": string(program), "l.txt": ""}, indexing.ErrLines, []string{"job.yaml:3: split.lines.file", "it is empty"}},
+		{"UTF-16", map[string]string{"job.yaml": lines, "a.wasm": string(program), "l.txt": "\xff\xfea\x00\n\x00"}, indexing.ErrLines, []string{"UTF-16", "UTF-8"}},
 		{"no lines", map[string]string{"job.yaml": lines, "a.wasm": string(program)}, fs.ErrNotExist, []string{"split.lines.file: cannot find"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

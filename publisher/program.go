@@ -24,13 +24,12 @@ var ErrProgram = software.ErrProgram
 
 // Program is a program as its publisher signs and ships it.
 type Program struct {
-	Module  []byte        // without what only tools read
-	Meter   uint16        // how its work is counted, and so what runs it (task.PlatformOf)
-	Info    wasm.Info     // of Module; empty for a native program, as is what follows
-	File    int           // bytes of the file that it was made of
-	Tools   []wasm.Custom // what was left out
-	Metered int           // bytes once volunteers have built the meter in
-	Why     string        // it has its contract, for people
+	Module  []byte    // without what only tools read
+	Meter   uint16    // how its work is counted, and so what runs it (task.PlatformOf)
+	Info    wasm.Info // of Module; empty for a native program, as is what follows
+	File    int       // bytes of the file that it was made of
+	Metered int       // bytes once volunteers have built the meter in
+	Why     string    // it has its contract, for people
 }
 
 // Contract is what the program sees of the system; "" for a native one.
@@ -92,7 +91,7 @@ func buildProgram(b []byte, rules wasm.Rules) (*Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Program{File: len(b), Tools: info.Custom}
+	p := &Program{File: len(b)}
 	if p.Module, err = wasm.Strip(b); err != nil {
 		return nil, err
 	}

@@ -50,7 +50,7 @@ type resultWalk func(fn func(*ResultLine) error) error
 func (f *fetcher) provisional(ctx context.Context) (*ManifestProvisional, error) {
 	source, ok := f.source.(ProvisionalSource)
 	m, err := f.listProvisional(func(fn func(*ResultLine) error) error {
-		if !ok || f.tasks.complete() || f.manifest.onlyReduced() {
+		if !ok || f.counts.Released == f.spec.Count(0) || f.manifest.onlyReduced() {
 			return nil
 		}
 		return f.askProvisional(ctx, source, fn)
@@ -92,11 +92,7 @@ func (f *fetcher) askProvisional(ctx context.Context, source ProvisionalSource, 
 		if final.has(l.Index) {
 			return nil
 		}
-		f.meter.count(func(p *Progress) {
-			p.Results++
-			p.AllFiles += uint64(len(l.Files))
-			p.AllBytes += l.Files.Size()
-		})
+		f.meter.add(Progress{AllFiles: uint64(len(l.Files))})
 		return fn(l)
 	})
 }
@@ -179,7 +175,7 @@ func (f *fetcher) open(ctx context.Context, w wanted) (io.ReadCloser, error) {
 		return f.source.(ProvisionalSource).AcceptedOutput(ctx, w.job, w.index, w.place)
 	}
 	if name := provisionalFolder(w.index) + "/" + w.file.Name; checkFile(ctx, f.dir.root, name, &w.file) == nil {
-		f.meter.count(func(p *Progress) { p.Reused++ })
+		f.meter.add(Progress{Reused: 1})
 		return openRegular(f.dir.root, name)
 	}
 	return f.source.Output(ctx, w.job, w.level, w.index, w.place)
@@ -191,13 +187,13 @@ func (v *verifier) provisional(ctx context.Context, m *Manifest) error {
 		return nil
 	}
 	v.expected[provisionalLinesName] = true
-	files, size := v.report.Files, v.report.Bytes
+	final := v.report.Counts
 	c := &outputCheck{verifier: v, outputs: outputs{folder: provisionalFolder}}
 	t, whole := v.results(ctx, &ManifestLevel{Tasks: m.Levels[0].Tasks, Results: provisionalLinesName, Digest: m.Provisional.Digest}, c, nil)
 	if whole && t.released != m.Provisional.Count {
 		v.report.add(provisionalLinesName, "contains %d results, but the manifest says %d", t.released, m.Provisional.Count)
 	}
-	v.report.Files, v.report.Bytes = files, size // these count what belongs to the job for good
+	v.report.Counts = final
 	v.report.Provisional = t.released
 	return ctx.Err()
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/text/textfile"
 	"github.com/sheafgrid/sheaf/publisher/join"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
 // records reads a file as the rows of a table, the sequences of a FASTA file, or else lines. It keeps every byte, so
@@ -90,7 +91,7 @@ func (r *records) open(file io.Reader) (io.Reader, error) {
 	return text, checkText(r.name, r.local.size, head[:min(len(head), textfile.Head)])
 }
 
-var errLongRecord = fmt.Errorf("%w: a line or record is longer than %s; shorten it, or look for a quote that is never closed", ErrLines, quantity.BytesText(MaxLineRange))
+var errLongRecord = fmt.Errorf("%w: a line or record is longer than %s; shorten it, or look for a quote that is never closed", indexing.ErrLines, quantity.BytesText(indexing.MaxLineRange))
 
 // divide yields all records of a text.
 func (r *records) divide(text io.Reader) iter.Seq[[]byte] {
@@ -103,7 +104,7 @@ func (r *records) divide(text io.Reader) iter.Seq[[]byte] {
 	}
 	return func(yield func([]byte) bool) {
 		s := bufio.NewScanner(text)
-		s.Buffer(make([]byte, copyBuffer), MaxLineRange)
+		s.Buffer(make([]byte, copyBuffer), indexing.MaxLineRange)
 		s.Split(func(b []byte, atEOF bool) (int, []byte, error) {
 			if i := bytes.Index(b, boundary); i >= 0 {
 				return i + 1, b[:i+1], nil
@@ -152,7 +153,7 @@ type tableText struct {
 }
 
 func (t *tableText) Read(b []byte) (int, error) {
-	if t.kept.Len() > MaxLineRange {
+	if t.kept.Len() > indexing.MaxLineRange {
 		return 0, errLongRecord
 	}
 	n, err := t.from.Read(b)
@@ -194,7 +195,9 @@ type recordSample struct {
 
 // sample reads all records. Whenever it has kept too many, it drops every other one.
 func (r *records) sample(all iter.Seq[[]byte]) (s recordSample, _ error) {
-	s.fit, s.input = math.MaxInt32, r.input
+	s.fit = math.MaxInt32
+	s.input = r.input
+	s.movable = r.movable
 	stride, kept, total := uint64(1), 0, 0
 	for record := range all {
 		if s.count < 2 || s.count < firstRecords && total < firstBytes {
@@ -203,24 +206,27 @@ func (r *records) sample(all iter.Seq[[]byte]) (s recordSample, _ error) {
 		if s.count%stride == 0 {
 			s.spaced, kept = append(s.spaced, bytes.Clone(record)), kept+len(record)
 		}
-		if len(s.spaced) > 2*maxTried || kept > MaxLineRange/2 {
+		if len(s.spaced) > 2*maxTried || kept > indexing.MaxLineRange/2 {
 			s.spaced, stride, kept = spread(s.spaced, uint64(len(s.spaced)+1)/2), 2*stride, kept/2
 		}
 		total = min(firstBytes, total+len(record))
 		s.multiline = s.multiline || bytes.IndexByte(record[:len(record)-1], '\n') >= 0
-		s.add(int64(len(record)), int64(MaxLineRange-len(r.header)))
+		s.add(int64(len(record)), int64(indexing.MaxLineRange-len(r.header)))
 	}
 	return s, r.err
 }
 
-// input adds a part to a trial. The file's last record may lack a line end, and need not come last here.
+// input adds a part to a trial.
 func (r *records) input(trial *Plan, some [][]byte) (task.Input, error) {
-	var body []byte
-	for _, record := range some {
-		if len(body) > 0 && !bytes.HasSuffix(body, r.lineEnd()) {
-			body = append(body, r.lineEnd()...)
-		}
-		body = append(body, record...)
+	return trial.memoryInput(r.path, r.file(slices.Concat(some...))), nil
+}
+
+// movable removes what only the ends of a file can have: a byte-order mark, and a record without a line end.
+func (r *records) movable(some [][]byte) (moved [][]byte, changed bool) {
+	moved = slices.Clone(some)
+	if last := len(moved) - 1; !bytes.HasSuffix(moved[last], r.lineEnd()) {
+		moved[last] = slices.Concat(moved[last], r.lineEnd())
 	}
-	return trial.memoryInput(r.path, r.file(body)), nil
+	moved[0] = bytes.TrimPrefix(moved[0], []byte("\ufeff"))
+	return moved, !slices.EqualFunc(moved, some, bytes.Equal)
 }

@@ -20,18 +20,43 @@ var ErrNotVerified = errors.New("directory failed verification")
 
 const maxProblems = 100
 
+// Counts says how many results and outputs a directory has.
+type Counts struct {
+	Released  uint64 `json:"results"`          // results of level 0
+	Failed    uint64 `json:"failed"`           // of Released: the attempts ran out
+	Errors    uint64 `json:"errors"`           // of Released: the program ended with an error or a trap
+	Empty     uint64 `json:"without_output"`   // of Failed and Errors: left no output
+	Unreduced uint64 `json:"reduction_errors"` // tasks of the reduction that ended with an error, or failed
+	Files     uint64 `json:"files"`            // outputs
+	Reduced   uint64 `json:"reduced"`          // of Files: from the reduction
+	Bytes     int64  `json:"bytes"`            // of Files
+}
+
+func (c *Counts) add(more Counts) {
+	c.Released += more.Released
+	c.Failed += more.Failed
+	c.Errors += more.Errors
+	c.Empty += more.Empty
+	c.Unreduced += more.Unreduced
+	c.Files += more.Files
+	c.Reduced += more.Reduced
+	c.Bytes += more.Bytes
+}
+
+// addResults counts the results of a level, without their outputs.
+func (c *Counts) addResults(level uint8, t *tally) {
+	if level == 0 {
+		c.add(Counts{Released: t.released, Failed: t.failed, Errors: t.errors, Empty: t.empty})
+	} else {
+		c.Unreduced += t.errors + t.failed
+	}
+}
+
 // Report says what Verify found. sheaf verify prints its JSON form.
 type Report struct {
 	Manifest *Manifest `json:"-"` // nil where it cannot be read
 
-	Released  uint64 `json:"results"`          // results of level 0
-	Failed    uint64 `json:"failed"`           // of Released: tasks that ended failed
-	Errors    uint64 `json:"errors"`           // of Released: the program ended with an error
-	Empty     uint64 `json:"without_output"`   // of Failed and Errors: left no output
-	Unreduced uint64 `json:"reduction_errors"` // tasks of the reduction that ended with an error, or failed
-	Files     uint64 `json:"files"`            // outputs that are right
-	Reduced   uint64 `json:"reduced"`          // of Files: of the reduction, not of tasks
-	Bytes     int64  `json:"bytes"`            // of them
+	Counts // only the outputs that are right count
 
 	Provisional uint64 `json:"provisional,omitempty"` // results that were not final: they are as they were fetched, and no root covers them
 	TakenOver   uint64 `json:"taken_over,omitempty"`  // of Released: reused from earlier jobs, which have the evidence

@@ -5,7 +5,6 @@ import (
 	"os"
 
 	"github.com/sheafgrid/sheaf/internal/wasm"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -13,7 +12,7 @@ import (
 // DefaultWork is the limit on a program's counted instructions where nobody names one. Scripts and language models
 // need far more, and get about the hour that a task may run.
 func DefaultWork(program string) uint64 {
-	if cpython.IsScript(program) || software.IsRequests(program) {
+	if software.IsScript(program) || software.IsRequests(program) {
 		return 20e12
 	}
 	return 1e12

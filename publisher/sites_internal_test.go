@@ -21,7 +21,7 @@ func TestVerifyChecksCountsOfSites(t *testing.T) {
 		"the job did not ask": {[]protocol.SiteResults{{Account: site, Results: 3}}, false, 1},
 	} {
 		v := &verifier{report: &Report{}}
-		v.sites(&Manifest{Sites: c.stated, Spec: SpecText{Check: CheckText{TrustedSites: c.asked}}}, levels)
+		v.sites(&Manifest{Sites: c.stated, Spec: SpecText{Check: task.Check{TrustedSites: c.asked}}}, levels)
 		if len(v.report.Problems) != c.problems {
 			t.Errorf("%s: got %v", name, v.report.Problems)
 		}

@@ -90,30 +90,30 @@ func checkView(view *protocol.JobView, job task.JobID, spec *task.JobSpec) error
 }
 
 // SpecText shows a job's specification in the manifest; spec.bin is the one that counts. Work is in counted
-// instructions, sizes in bytes. A new field of task.JobSpec stops the conversions below from compiling.
+// instructions, sizes in bytes. The JSON names in package task are part of the format, which TestSpecTextIsStable pins.
 type SpecText struct {
-	Name    string       `json:"name"`
-	Program task.Digest  `json:"program"`
-	Meter   uint16       `json:"meter"`
-	Args    []string     `json:"args,omitempty"`
-	Inputs  []InputText  `json:"inputs,omitempty"`
-	Split   SplitText    `json:"split"`
-	Check   CheckText    `json:"check"`
-	Limits  LimitsText   `json:"limits"`
-	Seed    uint64       `json:"seed"`
-	Prove   *ProveText   `json:"prove,omitempty"`
-	Compare *CompareText `json:"compare,omitempty"`
-	Reduce  *ReduceText  `json:"reduce,omitempty"`
-	Collect task.Collect `json:"collect,omitempty"`
-	Columns []string     `json:"columns,omitempty"`
-	Regions *RegionsText `json:"regions,omitempty"`
-	Slack   task.Millis  `json:"slack_ms,omitempty"`
+	Name    string        `json:"name"`
+	Program task.Digest   `json:"program"`
+	Meter   uint16        `json:"meter"`
+	Args    []string      `json:"args,omitempty"`
+	Inputs  []task.Input  `json:"inputs,omitempty"`
+	Split   SplitText     `json:"split"`
+	Check   task.Check    `json:"check"`
+	Limits  task.Limits   `json:"limits"`
+	Seed    uint64        `json:"seed"`
+	Prove   *task.Prove   `json:"prove,omitempty"`
+	Compare *task.Compare `json:"compare,omitempty"`
+	Reduce  *task.Reduce  `json:"reduce,omitempty"`
+	Collect task.Collect  `json:"collect,omitempty"`
+	Columns []string      `json:"columns,omitempty"`
+	Regions *task.Regions `json:"regions,omitempty"`
+	Slack   task.Millis   `json:"slack_ms,omitempty"`
 
 	Continues task.JobID `json:"continues,omitzero"`
 	Only      uint64     `json:"only,omitempty"` // how many points of the split are computed; 0: all
 	Reuse     bool       `json:"reuse,omitempty"`
 
-	Results []InputText   `json:"results,omitempty"`
+	Results []task.Input  `json:"results,omitempty"`
 	Stdin   string        `json:"stdin,omitempty"`
 	Layers  []task.Digest `json:"layers,omitempty"` // of its image
 	Setup   *task.Setup   `json:"setup,omitempty"`
@@ -121,20 +121,12 @@ type SpecText struct {
 	BOINC *task.BOINCApp `json:"boinc,omitempty"`
 }
 
-// InputText is a task.Input.
-type InputText struct {
-	Path   string      `json:"path"`
-	Blob   task.Digest `json:"blob"`
-	Size   int64       `json:"size"`
-	Pieces task.Digest `json:"pieces,omitzero"`
-}
-
 // SplitText is a task.Split: only what its kind needs is there.
 type SplitText struct {
 	Kind  task.SplitKind `json:"kind"`
-	Range *RangeText     `json:"range,omitempty"`
-	Grid  []AxisText     `json:"grid,omitempty"`
-	Lines *LinesText     `json:"lines,omitempty"`
+	Range *task.Range    `json:"range,omitempty"`
+	Grid  []task.Axis    `json:"grid,omitempty"`
+	Lines *task.Lines    `json:"lines,omitempty"`
 	Table *TableText     `json:"table,omitempty"`
 }
 
@@ -148,99 +140,13 @@ type TableText struct {
 	Inputs map[string]string `json:"inputs,omitempty"` // the path under /in for each input column
 }
 
-// RangeText is a task.Range.
-type RangeText struct {
-	From int64 `json:"from"`
-	To   int64 `json:"to"`
-	Step int64 `json:"step"`
-}
-
-// AxisText is a task.Axis.
-type AxisText struct {
-	Name   string     `json:"name"`
-	Values []string   `json:"values"`
-	Range  *RangeText `json:"range,omitempty"`
-}
-
-// LinesText is a task.Lines.
-type LinesText struct {
-	Path    string      `json:"path"`
-	Blob    task.Digest `json:"blob"`
-	Size    int64       `json:"size"`
-	PerTask uint32      `json:"per_task"`
-	Tasks   uint64      `json:"tasks"`
-	Index   task.Digest `json:"index"`
-}
-
-// CheckText is a task.Check.
-type CheckText struct {
-	Replicate   uint8  `json:"replicate"`
-	MaxAttempts uint8  `json:"max_attempts"`
-	Bound       uint32 `json:"bound_per_billion,omitempty"` // wrong results that are tolerated among 10⁹
-
-	TrustedSites bool `json:"trusted_sites,omitempty"`
-}
-
-// LimitsText is a task.Limits.
-type LimitsText struct {
-	Work     uint64      `json:"work"`
-	Memory   uint64      `json:"memory"`
-	Output   uint64      `json:"output"`
-	Wall     task.Millis `json:"wall_ms"`
-	Deadline task.Millis `json:"deadline_ms"`
-}
-
-// ProveText is a task.Prove.
-type ProveText struct {
-	Program task.Digest `json:"program"`
-	Meter   uint16      `json:"meter"`
-	Limits  LimitsText  `json:"limits"`
-	Inputs  []InputText `json:"inputs,omitempty"`
-	Args    []string    `json:"args,omitempty"`
-	Skip    uint8       `json:"skip,omitempty"`
-}
-
-// CompareText is a task.Compare.
-type CompareText struct {
-	Program task.Digest `json:"program"`
-	Meter   uint16      `json:"meter"`
-	Args    []string    `json:"args,omitempty"`
-	Limits  LimitsText  `json:"limits"`
-	Inputs  []InputText `json:"inputs,omitempty"`
-	Ignore  []string    `json:"ignore,omitempty"`
-}
-
-// ReduceText is a task.Reduce.
-type ReduceText struct {
-	Program task.Digest `json:"program"`
-	Meter   uint16      `json:"meter"`
-	Args    []string    `json:"args,omitempty"`
-	FanIn   uint32      `json:"fan_in"`
-	Limits  LimitsText  `json:"limits"`
-	Inputs  []InputText `json:"inputs,omitempty"`
-}
-
-// RegionsText is a task.Regions.
-type RegionsText struct {
-	Require []task.Region `json:"require,omitempty"`
-	Prefer  []task.Region `json:"prefer,omitempty"`
-}
-
 func newSpecText(s *task.JobSpec) SpecText {
 	t := SpecText{
-		Name: s.Name, Program: s.Program, Meter: s.Meter, Args: s.Args, Split: newSplitText(&s.Split),
-		Check: CheckText(s.Check), Limits: LimitsText(s.Limits), Seed: s.Seed, Collect: s.Collect, Columns: s.Columns, Slack: s.Slack,
-		Inputs: inputTexts(s.Inputs), Continues: s.Continues, Only: s.Only.Count(), Reuse: s.Reuse, Results: inputTexts(s.Results),
-		Stdin: s.Stdin, Setup: s.Setup, Regions: (*RegionsText)(s.Regions), BOINC: s.BOINC,
-	}
-	if p := s.Prove; p != nil {
-		t.Prove = &ProveText{Program: p.Program, Meter: p.Meter, Limits: LimitsText(p.Limits), Inputs: inputTexts(p.Inputs), Args: p.Args, Skip: p.Skip}
-	}
-	if c := s.Compare; c != nil {
-		t.Compare = &CompareText{Program: c.Program, Meter: c.Meter, Args: c.Args, Limits: LimitsText(c.Limits), Inputs: inputTexts(c.Inputs), Ignore: c.Ignore}
-	}
-	if r := s.Reduce; r != nil {
-		t.Reduce = &ReduceText{Program: r.Program, Meter: r.Meter, Args: r.Args, FanIn: r.FanIn, Limits: LimitsText(r.Limits), Inputs: inputTexts(r.Inputs)}
+		Name: s.Name, Program: s.Program, Meter: s.Meter, Args: s.Args, Inputs: s.Inputs, Split: newSplitText(&s.Split),
+		Check: s.Check, Limits: s.Limits, Seed: s.Seed, Prove: s.Prove, Compare: s.Compare, Reduce: s.Reduce,
+		Collect: s.Collect, Columns: s.Columns, Regions: s.Regions, Slack: s.Slack,
+		Continues: s.Continues, Only: s.Only.Count(), Reuse: s.Reuse,
+		Results: s.Results, Stdin: s.Stdin, Setup: s.Setup, BOINC: s.BOINC,
 	}
 	if s.Image != nil {
 		for _, l := range s.Image.Layers {
@@ -250,24 +156,15 @@ func newSpecText(s *task.JobSpec) SpecText {
 	return t
 }
 
-func inputTexts(inputs []task.Input) (texts []InputText) {
-	for _, in := range inputs {
-		texts = append(texts, InputText(in))
-	}
-	return texts
-}
-
 func newSplitText(s *task.Split) SplitText {
 	t := SplitText{Kind: s.Kind}
 	switch s.Kind {
 	case task.SplitRange:
-		t.Range = new(RangeText(s.Range))
+		t.Range = new(s.Range)
 	case task.SplitGrid:
-		for _, a := range s.Grid {
-			t.Grid = append(t.Grid, AxisText{a.Name, a.Values, (*RangeText)(a.Range)})
-		}
+		t.Grid = s.Grid
 	case task.SplitLines:
-		t.Lines = new(LinesText(s.Lines))
+		t.Lines = new(s.Lines)
 	case task.SplitTable:
 		t.Table = &TableText{Rows: s.Table.Rows, Index: s.Table.Index, PerTask: s.Table.PerTask}
 		for _, c := range s.InputColumns() {

@@ -21,7 +21,7 @@ func (p *Plan) continuing(row *table.Row) *Plan {
 	next.Blobs = slices.Clone(p.Blobs)
 	s := &next.Spec
 	s.Name, s.Seed, s.Reuse, s.Continues = old.Name, old.Seed, old.Reuse, cmp.Or(old.Continues, row.Job)
-	s.Reduce, s.Only, next.unpacked = nil, nil, nil
+	s.Reduce, s.Only = nil, nil
 	s.Part, s.Joins = old.Part, old.Joins
 	return &next
 }
@@ -80,12 +80,6 @@ func (p *Plan) Retry(rows []table.Row) (plans []*Plan) {
 		next.Spec.Only.Add(point)
 	}
 	return plans
-}
-
-// Extend returns the Plans of the Extension.
-func (p *Plan) Extend(rows []table.Row, more task.Split, blobs table.Blobs) ([]*Plan, error) {
-	x, err := p.Extension(rows, more, blobs)
-	return x.Plans, err
 }
 
 // Extension is what a split adds to a sweep.

@@ -84,11 +84,11 @@ func TestExtensionKeepsQuotedNumbersApart(t *testing.T) {
 // A task's seed follows from its position in the split, so a gap in the rows must not move new tasks onto old positions.
 func TestExtendRepeatsNoSeedAfterJobIsForgotten(t *testing.T) {
 	plan, rows := sweepOf(t, "x=1,2,3")
-	next, err := plan.Extend([]table.Row{rows[0], rows[2]}, gridOf("x=4"), nil)
+	next, err := plan.Extension([]table.Row{rows[0], rows[2]}, gridOf("x=4"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s := &next[0].Spec; s.Count(0) != 1 || s.Point(0) != 3 {
+	if s := &next.Plans[0].Spec; s.Count(0) != 1 || s.Point(0) != 3 {
 		t.Errorf("got %d tasks from position %d, want 1 from position 3", s.Count(0), s.Point(0))
 	}
 }

@@ -108,11 +108,7 @@ func (v *verifier) run(ctx context.Context, m *Manifest, options VerifyOptions) 
 			t, _ = corrections.recount(v.root, l.Level, t) // the file has just been read without an error
 		}
 		v.report.TakenOver += t.reused
-		if l.Level == 0 {
-			v.report.Released, v.report.Failed, v.report.Errors, v.report.Empty = t.released, t.failed, t.errors, t.empty
-		} else {
-			v.report.Unreduced += t.errors + t.failed
-		}
+		v.report.addResults(l.Level, t)
 	}
 	if len(tallies) == len(m.Levels) {
 		v.sites(m, tallies)

@@ -153,16 +153,17 @@ func (r *Report) include(dir string, part *Report) {
 	for _, p := range part.Problems {
 		r.add(dir+"/"+p.File, "%s", p.Text)
 	}
-	r.More, r.Bytes = r.More+part.More, r.Bytes+part.Bytes
+	r.Counts.add(part.Counts)
+	r.More += part.More
+	r.Provisional += part.Provisional
+	r.TakenOver += part.TakenOver
+	r.Errata += part.Errata
+	r.Checked += part.Checked
+	r.Lots += part.Lots
+	r.Waiting += part.Waiting
 	r.Native = r.Native || part.Native
-	r.TrustedSites, r.Sites = r.TrustedSites || part.TrustedSites, protocol.AddSiteResults(r.Sites, part.Sites...)
-	for sum, n := range map[*uint64]uint64{
-		&r.Released: part.Released, &r.Failed: part.Failed, &r.Errors: part.Errors, &r.Empty: part.Empty, &r.Unreduced: part.Unreduced,
-		&r.Files: part.Files, &r.Reduced: part.Reduced, &r.Provisional: part.Provisional, &r.TakenOver: part.TakenOver, &r.Errata: part.Errata,
-		&r.Checked: part.Checked, &r.Lots: part.Lots, &r.Waiting: part.Waiting,
-	} {
-		*sum += n
-	}
+	r.TrustedSites = r.TrustedSites || part.TrustedSites
+	r.Sites = protocol.AddSiteResults(r.Sites, part.Sites...)
 }
 
 // step checks that each job of a step follows from those before it, and gives their roots.

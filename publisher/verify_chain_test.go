@@ -55,7 +55,7 @@ func (c *fakeChain) fetch(t *testing.T, dir string) {
 
 func (c *fakeChain) fetchWith(t *testing.T, dir string, options publisher.FetchOptions) {
 	t.Helper()
-	if _, err := publisher.FetchChain(t.Context(), c, c.chainView(), &c.chain, dir, options, func(uint64, uint64) {}); err != nil {
+	if _, err := publisher.FetchChain(t.Context(), c, c.chainView(), &c.chain, dir, options); err != nil {
 		t.Fatal(err)
 	}
 }

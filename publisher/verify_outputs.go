@@ -54,9 +54,9 @@ func (c *outputCheck) resultWithErratum(ctx context.Context, l *ResultLine) erro
 
 // uncounted checks a directory that should hold exactly these files, which are not counted as outputs.
 func (v *verifier) uncounted(ctx context.Context, dir string, want []task.OutputFile) error {
-	files, size := v.report.Files, v.report.Bytes
+	before := v.report.Counts
 	err := (&outputCheck{verifier: v}).files(ctx, dir, want)
-	v.report.Files, v.report.Bytes = files, size
+	v.report.Counts = before
 	return err
 }
 

@@ -16,14 +16,14 @@ import (
 // Prove is the program that checks a job's results. It finds what the task found under /in, with the outputs in the
 // folder ProofDir, and has the same arguments. It ends with 0 where the result is right.
 type Prove struct {
-	Program Digest `msgpack:"p"`
-	Meter   uint16 `msgpack:"m"`
-	Limits  Limits `msgpack:"l"`
+	Program Digest `msgpack:"p" json:"program"`
+	Meter   uint16 `msgpack:"m" json:"meter"`
+	Limits  Limits `msgpack:"l" json:"limits"`
 
 	// These let an interpreter run another script than the task's.
-	Inputs []Input  `msgpack:"i,omitempty" since:"2"` // each replaces the task's input of the same path, if there is one
-	Args   []string `msgpack:"a,omitempty" since:"2"` // before the task's arguments, without placeholders
-	Skip   uint8    `msgpack:"s,omitempty" since:"2"` // how many of the task's first arguments are left out
+	Inputs []Input  `msgpack:"i,omitempty" json:"inputs,omitempty"` // each replaces the task's input of the same path, if there is one
+	Args   []string `msgpack:"a,omitempty" json:"args,omitempty"`   // before the task's arguments, without placeholders
+	Skip   uint8    `msgpack:"s,omitempty" json:"skip,omitempty"`   // how many of the task's first arguments are left out
 }
 
 const (
@@ -92,12 +92,12 @@ func (s *JobSpec) has(name string) bool {
 // one of them in the folder ProofDir under /in, the other in ReferenceDir, and ends with 0 where they are. Volunteers
 // run it (JobSpec.Examine): so it is a WebAssembly program, which says the same on every machine.
 type Compare struct {
-	Program Digest   `msgpack:"p"`
-	Meter   uint16   `msgpack:"m"`
-	Args    []string `msgpack:"a,omitempty"`
-	Limits  Limits   `msgpack:"l"`
-	Inputs  []Input  `msgpack:"i,omitempty" since:"2"` // found beside the two results
-	Ignore  []string `msgpack:"x,omitempty" since:"4"` // patterns, like Workspace.Results, for outputs that are kept but not compared
+	Program Digest   `msgpack:"p" json:"program"`
+	Meter   uint16   `msgpack:"m" json:"meter"`
+	Args    []string `msgpack:"a,omitempty" json:"args,omitempty"`
+	Limits  Limits   `msgpack:"l" json:"limits"`
+	Inputs  []Input  `msgpack:"i,omitempty" json:"inputs,omitempty"`           // found beside the two results
+	Ignore  []string `msgpack:"x,omitempty" since:"4" json:"ignore,omitempty"` // patterns, like Workspace.Results, for outputs that are kept but not compared
 }
 
 // Compared returns the outputs that the program is given.

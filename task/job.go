@@ -3,7 +3,7 @@
 //
 // It promises that splitting is a pure function: from a job's specification, at most one page of an index, and a
 // number, it makes the same task, with the same checksum, on every machine and in every later version (T1). The
-// encodings that are hashed here are therefore frozen; docs/build/formats.md lists them, and golden values in the tests
+// encodings that are hashed here are therefore frozen; docs/build/layouts.md lists them, and golden values in the tests
 // hold them still.
 //
 // It does no I/O, reads no clock, draws no random number, starts no goroutine.
@@ -66,16 +66,16 @@ type JobSpec struct {
 	Regions *Regions `msgpack:"w,omitempty"` // where its tasks may run; nil: anywhere
 	Slack   Millis   `msgpack:"k,omitempty"` // time that it has from its submission on, in which cleaner hours may be waited for; 0: none
 
-	Continues JobID     `msgpack:"j,omitempty" since:"2"` // the first job of the sweep that this one adds to, in the same project
-	Only      Selection `msgpack:"y,omitempty" since:"2"` // the points of the split that are computed; empty: all
-	Reuse     bool      `msgpack:"u,omitempty" since:"2"` // results of equal tasks (Task.Key) are taken over, and seeds follow from parameters
+	Continues JobID     `msgpack:"j,omitempty"` // the first job of the sweep that this one adds to, in the same project
+	Only      Selection `msgpack:"y,omitempty"` // the points of the split that are computed; empty: all
+	Reuse     bool      `msgpack:"u,omitempty"` // results of equal tasks (Task.Key) are taken over, and seeds follow from parameters
 
-	Results []Input `msgpack:"f,omitempty" since:"2"` // of earlier jobs, which its tasks and its reduction read; only a Step sets them
+	Results []Input `msgpack:"f,omitempty"` // of earlier jobs, which its tasks and its reduction read; only a Step sets them
 
-	Stdin string `msgpack:"d,omitempty" since:"2"` // the path of the input that tasks of level 0 read as standard input; "": that is empty
-	Image *Image `msgpack:"g,omitempty" since:"2"` // what Program needs, where that is a container image
+	Stdin string `msgpack:"d,omitempty"` // the path of the input that tasks of level 0 read as standard input; "": that is empty
+	Image *Image `msgpack:"g,omitempty"` // what Program needs, where that is a container image
 
-	Setup *Setup `msgpack:"x,omitempty" since:"3"` // for the tasks of level 0, and the program that checks their proofs
+	Setup *Setup `msgpack:"x,omitempty"` // for the tasks of level 0, and the program that checks their proofs
 
 	BOINC *BOINCApp `msgpack:"b,omitempty" since:"4"` // nil: BOINC clients get its tasks only if they are WebAssembly
 
@@ -106,22 +106,22 @@ func (s *JobSpec) InputBytes() (n int64) {
 
 // Input is a file that every task of a job finds at /in/Path.
 type Input struct {
-	Path   string `msgpack:"p"`
-	Blob   Digest `msgpack:"b"`
-	Size   int64  `msgpack:"z"`
-	Pieces Digest `msgpack:"c,omitempty"` // of its PieceList, which is a blob; zero: tasks fetch it whole
+	Path   string `msgpack:"p" json:"path"`
+	Blob   Digest `msgpack:"b" json:"blob"`
+	Size   int64  `msgpack:"z" json:"size"`
+	Pieces Digest `msgpack:"c,omitempty" json:"pieces,omitzero"` // of its PieceList, which is a blob; zero: tasks fetch it whole
 }
 
 // Check says how results are checked. Without a bound each task is computed by Replicate disjoint hosts and accepted
 // when more than half of that number agree. With one, each is computed once, some are checked by others, drawn by lot,
 // and results are released when no more of them than the bound can be wrong (package validation); Replicate is 1 then.
 type Check struct {
-	Replicate   uint8  `msgpack:"r"`
-	MaxAttempts uint8  `msgpack:"x"`           // attempts at a task after which it ends failed
-	Bound       uint32 `msgpack:"b,omitempty"` // wrong results that are tolerated, for each BoundScale; 0: no bound
+	Replicate   uint8  `msgpack:"r" json:"replicate"`
+	MaxAttempts uint8  `msgpack:"x" json:"max_attempts"`                          // attempts at a task after which it ends failed
+	Bound       uint32 `msgpack:"b,omitempty" json:"bound_per_billion,omitempty"` // wrong results that are tolerated, for each BoundScale; 0: no bound
 
 	// TrustedSites lets different machines of a site that the operator trusts count like different accounts (T2).
-	TrustedSites bool `msgpack:"t,omitempty" since:"3"`
+	TrustedSites bool `msgpack:"t,omitempty" json:"trusted_sites,omitempty"`
 }
 
 // BoundScale is what a bound counts wrong results in: parts per 10⁹.
@@ -149,11 +149,11 @@ func (s *JobSpec) CheckOf(level uint8) Check {
 
 // Limits bound one task. Work and Memory stop it at the same point everywhere; Wall and Deadline end an attempt.
 type Limits struct {
-	Work     uint64 `msgpack:"w"` // counted instructions
-	Memory   uint64 `msgpack:"m"` // bytes, a multiple of WasmPage
-	Output   uint64 `msgpack:"o"` // bytes of standard output and files together
-	Wall     Millis `msgpack:"t"` // time one attempt may run
-	Deadline Millis `msgpack:"d"` // time from assignment until the task may go elsewhere
+	Work     uint64 `msgpack:"w" json:"work"`        // counted instructions
+	Memory   uint64 `msgpack:"m" json:"memory"`      // bytes, a multiple of WasmPage
+	Output   uint64 `msgpack:"o" json:"output"`      // bytes of standard output and files together
+	Wall     Millis `msgpack:"t" json:"wall_ms"`     // time one attempt may run
+	Deadline Millis `msgpack:"d" json:"deadline_ms"` // time from assignment until the task may go elsewhere
 }
 
 // MeterOf is the meter of the program that computes a level of the job.

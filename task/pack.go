@@ -8,7 +8,7 @@ import (
 )
 
 // A packed job gives each task several consecutive rows of its table, and the program makes one call for each row. The
-// placeholders in a task's arguments are left as they are, for the program to fill in. docs/reference/formats.md describes
+// placeholders in a task's arguments are left as they are, for the program to fill in. docs/build/layouts.md describes
 // what the program must print.
 const (
 	MaxPerTask   = 1 << 16               // rows of one task, and of one page

@@ -29,8 +29,8 @@ type Table struct {
 	Rows    uint64   `msgpack:"n"`
 	Index   Digest   `msgpack:"x"` // digest of the list of the pages' digests
 
-	PerTask uint32 `msgpack:"k,omitempty" since:"3"` // rows in each task of a packed job; 0 means one
-	PerPage uint32 `msgpack:"p,omitempty" since:"3"` // rows in each page, a multiple of PerTask; 0 means RowsPerPage
+	PerTask uint32 `msgpack:"k,omitempty"` // rows in each task of a packed job; 0 means one
+	PerPage uint32 `msgpack:"p,omitempty"` // rows in each page, a multiple of PerTask; 0 means RowsPerPage
 
 	Sizes FileSizes `msgpack:"z,omitempty" since:"4"` // of the files in its input columns
 }
@@ -79,7 +79,7 @@ func validateParameter(field, name string, seen map[string]bool) error {
 	return nil
 }
 
-// Joiners are the only invisible characters that a table's values may contain, from cluster version 3 on. Persian and
+// Joiners are the only invisible characters that a table's values may contain. Persian and
 // Indic words need them, and so do many emoji.
 const Joiners = "\u200c\u200d"
 

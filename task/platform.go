@@ -164,8 +164,8 @@ const MaxRegions = 32
 
 // Regions say where the tasks of a job may run, and where they had better. Nil: anywhere.
 type Regions struct {
-	Require []Region `msgpack:"r,omitempty"` // only there; none: everywhere
-	Prefer  []Region `msgpack:"p,omitempty"` // there first, while machines are free
+	Require []Region `msgpack:"r,omitempty" json:"require,omitempty"` // only there; none: everywhere
+	Prefer  []Region `msgpack:"p,omitempty" json:"prefer,omitempty"`  // there first, while machines are free
 }
 
 // Admit reports whether tasks may run in a region.

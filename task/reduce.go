@@ -10,12 +10,12 @@ import (
 // Reduce is a second program, run as a tree over the accepted outputs: each of its tasks reads up to FanIn outputs of
 // the level below, until one is left.
 type Reduce struct {
-	Program Digest   `msgpack:"p"`
-	Meter   uint16   `msgpack:"m"`
-	Args    []string `msgpack:"a,omitempty"`
-	FanIn   uint32   `msgpack:"f"`
-	Limits  Limits   `msgpack:"l"`
-	Inputs  []Input  `msgpack:"i,omitempty" since:"2"` // found beside the outputs that it reads
+	Program Digest   `msgpack:"p" json:"program"`
+	Meter   uint16   `msgpack:"m" json:"meter"`
+	Args    []string `msgpack:"a,omitempty" json:"args,omitempty"`
+	FanIn   uint32   `msgpack:"f" json:"fan_in"`
+	Limits  Limits   `msgpack:"l" json:"limits"`
+	Inputs  []Input  `msgpack:"i,omitempty" json:"inputs,omitempty"` // found beside the outputs that it reads
 }
 
 func (r *Reduce) validate() error {

@@ -23,9 +23,9 @@ const SetupSupport uint16 = 5
 // Setup extends a program's contract with things that the sandbox prepares before the program starts. A nil Setup
 // prepares nothing. A Setup is shared between tasks, and must not be modified.
 type Setup struct {
-	Env     []string `msgpack:"e,omitempty" json:"env,omitempty" since:"3"`     // NAME=value; in a JobSpec, values have {placeholders}
-	Dirs    []string `msgpack:"d,omitempty" json:"mkdir,omitempty" since:"3"`   // empty directories under /out, each after its parent
-	Archive string   `msgpack:"a,omitempty" json:"archive,omitempty" since:"3"` // the path of an input that is replaced by the files in it
+	Env     []string `msgpack:"e,omitempty" json:"env,omitempty"`     // NAME=value; in a JobSpec, values have {placeholders}
+	Dirs    []string `msgpack:"d,omitempty" json:"mkdir,omitempty"`   // empty directories under /out, each after its parent
+	Archive string   `msgpack:"a,omitempty" json:"archive,omitempty"` // the path of an input that is replaced by the files in it
 
 	Workspace *Workspace `msgpack:"w,omitempty" json:"workspace,omitempty" since:"4"`
 }

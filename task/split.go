@@ -25,7 +25,7 @@ type Split struct {
 	Grid  []Axis    `msgpack:"g,omitempty"`
 	Lines Lines     `msgpack:"l,omitempty"`
 	Exams Exams     `msgpack:"x,omitempty"`
-	Table *Table    `msgpack:"t,omitempty" since:"2"`
+	Table *Table    `msgpack:"t,omitempty"`
 }
 
 // Index is the digest of the list of pages that describe the tasks, if the split has one.
@@ -56,9 +56,9 @@ func (s *Split) paths() (paths []string) {
 // Range covers the integers From ≤ x < To. Task i covers Step of them, from From + i·Step; the last one may cover
 // fewer. Arguments may name {from} and {to}, of which {to} is not part of the task.
 type Range struct {
-	From int64 `msgpack:"f"`
-	To   int64 `msgpack:"t"`
-	Step int64 `msgpack:"s"`
+	From int64 `msgpack:"f" json:"from"`
+	To   int64 `msgpack:"t" json:"to"`
+	Step int64 `msgpack:"s" json:"step"`
 }
 
 func (r *Range) count() uint64 {
@@ -81,9 +81,9 @@ func (r *Range) validate(field string) error {
 
 // Axis is one parameter of a grid. The last axis varies fastest.
 type Axis struct {
-	Name   string   `msgpack:"n"`
-	Values []string `msgpack:"v"`
-	Range  *Range   `msgpack:"r,omitempty" since:"2"` // in place of more integers than Values can list: From, From + Step, …
+	Name   string   `msgpack:"n" json:"name"`
+	Values []string `msgpack:"v" json:"values"`
+	Range  *Range   `msgpack:"r,omitempty" json:"range,omitempty"` // in place of more integers than Values can list: From, From + Step, …
 }
 
 // Len is how many values the parameter has.
@@ -103,12 +103,12 @@ func (a *Axis) value(k uint64) argValue {
 
 // Lines is a file cut into consecutive groups of PerTask lines. An index says where they begin.
 type Lines struct {
-	Path    string `msgpack:"p"` // where a task finds its lines under /in
-	Blob    Digest `msgpack:"b"` // the whole file
-	Size    int64  `msgpack:"z"` // bytes of the whole file
-	PerTask uint32 `msgpack:"n"` // lines a task; the last may have fewer
-	Tasks   uint64 `msgpack:"t"`
-	Index   Digest `msgpack:"x"` // digest of the list of the pages' digests
+	Path    string `msgpack:"p" json:"path"`     // where a task finds its lines under /in
+	Blob    Digest `msgpack:"b" json:"blob"`     // the whole file
+	Size    int64  `msgpack:"z" json:"size"`     // bytes of the whole file
+	PerTask uint32 `msgpack:"n" json:"per_task"` // lines a task; the last may have fewer
+	Tasks   uint64 `msgpack:"t" json:"tasks"`
+	Index   Digest `msgpack:"x" json:"index"` // digest of the list of the pages' digests
 }
 
 // Count is how many tasks a level of the job has; level 0 is the split itself, the levels above it are the reduction's.

@@ -90,14 +90,6 @@ func (t *Task) Key() Digest {
 	return anywhere.Sum()
 }
 
-// Result is what one attempt at a task returned.
-type Result struct {
-	Task   Digest `msgpack:"t"` // the task's checksum
-	Exit   Exit   `msgpack:"x"`
-	Output Digest `msgpack:"o"` // of the canonical list of outputs
-	Work   uint64 `msgpack:"w"` // counted instructions
-}
-
 // placeholder is a name that arguments may use, and how many bytes its longest value has.
 type placeholder struct {
 	name  string
@@ -297,7 +289,6 @@ const (
 	ReasonClass      Reason = "class"       // native programs wait, for several machines that are alike, and this one is not like them
 	ReasonImage      Reason = "image"       // an image waits that this machine has no room for, or cannot run
 	ReasonRegion     Reason = "region"      // tasks wait for machines in other regions, or for such whose region is known
-	ReasonTrial      Reason = "trial"       // a result of this machine was wrong, and it has to confirm known ones first
 	ReasonBarred     Reason = "barred"      // several results of this machine were wrong
 	ReasonBanned     Reason = "banned"      // by an operator; once the host holds nothing, a refusal says why and until when
 	ReasonNoDispute  Reason = "no_dispute"  // it is a referee, and nothing waits for one
@@ -351,8 +342,6 @@ func (r Reason) Sentence() string {
 		return "The waiting tasks have a container image or large inputs, but this machine offers too little disk space (disk_mib) or its system cannot run images; run sheaf client doctor to find out which."
 	case ReasonRegion:
 		return "The waiting tasks are restricted to other countries; if this machine's region is not set, set it with a command such as sheaf client set region=DE (for Germany)."
-	case ReasonTrial:
-		return "A result from this machine differed from other machines' results, so it must first repeat a few tasks with known answers; none are available right now."
 	case ReasonBarred:
 		return "This account returned a wrong result, so it no longer gets these jobs. The usual causes are faulty memory and overclocking. Other publishers' jobs are not affected, and jobs submitted a week later give it a fresh start."
 	case ReasonNoDispute:

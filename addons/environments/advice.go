@@ -13,10 +13,10 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 )
 
 // nativeOnly lists the standard library's modules that are not in cpython.Portable.

@@ -17,7 +17,6 @@ import (
 	"github.com/sheafgrid/sheaf/addons/environments/tools"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
@@ -70,7 +69,7 @@ func Build(ctx context.Context, spec *requirements.Spec, r software.Requirements
 
 // withArchive puts the job's own packages on Python's search path, as the WebAssembly runtime does.
 func withArchive(variables []string) []string {
-	const name, archive = "PYTHONPATH=", "/in/" + cpython.ArchiveName
+	const name, archive = "PYTHONPATH=", "/in/" + software.ArchiveName
 	i := slices.IndexFunc(variables, func(v string) bool { return strings.HasPrefix(v, name) })
 	if i < 0 {
 		return append(variables, name+archive)

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/addons/environments/lock"
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
@@ -43,7 +43,7 @@ func RequirementsOf(ctx context.Context, j *software.Job) (*requirements.Spec, e
 		}
 	}
 	for _, script := range scripts {
-		if err == nil && cpython.IsScript(script) {
+		if err == nil && software.IsScript(script) {
 			err = spec.UseScript(ctx, j.Local(script))
 		}
 	}
@@ -79,7 +79,7 @@ func readFile(ctx context.Context, j *software.Job) (*requirements.Spec, error) 
 		return requirements.Read(ctx, j.Local(r.File))
 	}
 	for _, script := range j.OwnScripts() {
-		if !cpython.IsScript(script) {
+		if !software.IsScript(script) {
 			continue
 		}
 		spec, err := requirements.Read(ctx, j.Local(script))

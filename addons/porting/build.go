@@ -9,16 +9,16 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
+	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/addons/environments"
 	"github.com/sheafgrid/sheaf/addons/porting/trial"
-	"github.com/sheafgrid/sheaf/addons/python/scripts"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -35,7 +35,7 @@ func (c *BuildCommand) Run(a *app) error {
 	}
 	p, err := c.load(a, c.Program)
 	switch {
-	case errors.Is(err, publisher.ErrProgram) && !cpython.IsScript(c.Program): // a bad runtime says nothing about a script
+	case errors.Is(err, publisher.ErrProgram) && !software.IsScript(c.Program): // a bad runtime says nothing about a script
 		return terminal.WithExit(err, terminal.ExitInvalid)
 	case err != nil:
 		return err
@@ -163,7 +163,7 @@ func (c *BuildCommand) buildScript(a *app, p program) error {
 	if c.Out != "" {
 		return terminal.Usagef("--out does not apply to a script, which is shipped unchanged; omit the flag")
 	}
-	mistakes, err := scripts.Reader(cli.ServerFlags{}.Python(a)).Check(a.Context, p.Module, p.script, p.packages.Modules)
+	mistakes, err := cpython.Tools(cli.ServerFlags{}.Python(a)).Check(a.Context, p.Module, p.script, p.packages.Modules)
 	if err != nil {
 		return err
 	}

@@ -6,15 +6,14 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
-	addon "github.com/sheafgrid/sheaf/addons/cpython"
+	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/addons/python"
-	"github.com/sheafgrid/sheaf/addons/python/scripts"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -31,7 +30,7 @@ type program struct {
 	*publisher.Program // for a script, the Python runtime; for an image, the manifest
 
 	image    *image.Saved    // nil unless the program is an image
-	script   *addon.Script   // nil unless the program is a script
+	script   *cpython.Script // nil unless the program is a script
 	packages cpython.Archive // the script's packages
 
 	job         *publisher.JobFile // for advice on a script in WebAssembly; may be nil
@@ -41,7 +40,7 @@ type program struct {
 // load reads a program of any kind.
 func (f *programFlags) load(a *app, path string) (p program, err error) {
 	switch {
-	case cpython.IsScript(path):
+	case software.IsScript(path):
 		err = p.readScript(a, path, f.ScriptFlags)
 	case len(f.Package) > 0 || f.Runtime != "":
 		err = terminal.Usagef("--package and --runtime apply only to Python scripts, but %s is not a .py file", path)
@@ -65,9 +64,14 @@ func (p *program) readScript(a *app, path string, f cli.ScriptFlags) error {
 	if err != nil {
 		return err
 	}
-	tools := cli.ServerFlags{}.Python(a)
+	reader := cpython.Tools(cli.ServerFlags{}.Python(a))
+	tools := reader
 	if f.Runtime == "" {
-		tools, err = tools.For(a.Context, []string{fsutil.Find(path)}, dir, f.Package)
+		var read []*cpython.Script
+		if script, err := reader.ReadScript(a.Context, fsutil.Find(path), nil); err == nil { // the error is reported below
+			read = append(read, script)
+		}
+		tools, err = reader.For(a.Context, read, dir, f.Package)
 		if err != nil {
 			return err
 		}
@@ -78,9 +82,9 @@ func (p *program) readScript(a *app, path string, f cli.ScriptFlags) error {
 	if p.packages, err = tools.Pack(a.Context, p.Module, dir, f.Package); err != nil {
 		return err
 	}
-	p.script, err = scripts.Reader(tools).ReadScript(a.Context, fsutil.Find(path), p.packages.Modules)
+	p.script, err = reader.ReadScript(a.Context, fsutil.Find(path), p.packages.Modules)
 	if err == nil && p.packages.Zip != nil {
-		p.script.Files[cpython.ArchiveName] = p.packages.Zip
+		p.script.Files[software.ArchiveName] = p.packages.Zip
 	}
 	return explainProgram(path, err)
 }

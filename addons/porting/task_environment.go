@@ -24,7 +24,7 @@ func (c *taskRunCommand) job(a *app) (*publisher.JobFile, error) {
 	}
 	return publisher.CommandLine{
 		Program: c.Program, Packages: c.Package, Runtime: c.Runtime, Requirements: c.Wanted(), Invocation: invocation, Python: cli.ServerFlags{}.Python(a),
-	}.JobFileContext(a.Context, dir)
+	}.JobFile(a.Context, dir)
 }
 
 // loadProgram reads the program, and builds its environment if it needs one.

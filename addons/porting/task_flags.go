@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/params"
@@ -53,7 +54,7 @@ type workFlag uint64
 
 // UnmarshalText reads the flag's value.
 func (w *workFlag) UnmarshalText(b []byte) error {
-	n, err := publisher.ParseWork(string(b))
+	n, err := quantity.Work(string(b))
 	*w = workFlag(n)
 	return err
 }

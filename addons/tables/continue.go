@@ -83,7 +83,7 @@ func (f *continueFlags) keepEnvironment(a *app, s *cli.Session, file *publisher.
 	if err != nil {
 		return fmt.Errorf("reading the job's lock: %w", err)
 	}
-	file.Requirements = file.Requirements.With(publisher.Requirements{Lock: recorded, Packages: f.With})
+	file.Requirements = file.Requirements.With(software.Requirements{Lock: recorded, Packages: f.With})
 	a.Say("The sweep keeps its packages. To change them, add --requirements FILE, or --upgrade with a job file.")
 	return nil
 }
@@ -108,13 +108,21 @@ func (sw *sweep) passOnPrivacy(p *publisher.Plan) error {
 	if asked := spec.Private != nil && spec.Private.Salt.IsZero(); asked && !sw.first.Hidden() {
 		return terminal.Usagef("job %s is public, so a private job cannot continue it; submit that as a new job", sw.first.Job)
 	}
-	if bringsFiles := len(p.Versions) > 0; bringsFiles && !p.Public && !sw.first.Hidden() {
-		return terminal.Usagef("job %s is public, so everyone could read the files that you add to it; agree with --public, or submit a new job", sw.first.Job)
-	}
 	if !spec.Private.Restricted() {
 		spec.Private = sw.Jobs[0].Spec.Private
 	}
+	if len(p.Versions) > 0 {
+		return sw.mayAddFiles(p.Public)
+	}
 	return nil
+}
+
+// mayAddFiles refuses new files for a public sweep, unless the user has agreed to publish them.
+func (sw *sweep) mayAddFiles(agreed bool) error {
+	if agreed || sw.first.Hidden() {
+		return nil
+	}
+	return terminal.Usagef("job %s is public, so everyone could read the files that you add to it; agree with --public, or submit a new job", sw.first.Job)
 }
 
 // submit adds jobs to a sweep, whose project and retention period they inherit. what is the noun for their tasks.

@@ -3,6 +3,7 @@ package tables
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -43,6 +44,10 @@ func (c *ExtendCommand) Run(a *app, watch WatchFunc) error {
 		return err
 	} else if more.Kind == task.SplitGrid {
 		doubts = params.Doubts(c.Points)
+	} else if slices.ContainsFunc(plan.Blobs, func(b publisher.Blob) bool { return !b.Result }) {
+		if err := sw.mayAddFiles(c.Public); err != nil {
+			return err
+		}
 	}
 	x, err := plan.Extension(sw.Table.Rows, more, blobs)
 	for _, doubt := range doubts {

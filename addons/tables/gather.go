@@ -66,10 +66,11 @@ type Gatherer struct {
 
 // Step gathers the results in dir as a job file's gather key says.
 func (g *Gatherer) Step(a *app, file *publisher.JobFile, dir string) {
-	if warning := file.GatherWarning(a.Context); warning != "" {
-		a.Warn("%s", warning)
+	outputs := file.Outputs(a.Context)
+	if outputs.Warning != "" {
+		a.Warn("%s", outputs.Warning)
 	}
-	g.job(a.Context, dir, file.Gather, file.GatherPlace(a.Context))
+	g.job(a.Context, dir, file.Gather, outputs.Place)
 }
 
 // Unsaved is Step for a local job whose results are not in a directory.
@@ -84,7 +85,7 @@ func (g *Gatherer) Unsaved(a *app, file *publisher.JobFile, job *local.Job) {
 }
 
 // Fetched gathers a job, or the final steps of a chain, that were downloaded into dir. place may be nil.
-func (g *Gatherer) Fetched(ctx context.Context, f *publisher.FetchedChain, dir, to string, place func(string) string) {
+func (g *Gatherer) Fetched(ctx context.Context, f *publisher.Fetched, dir, to string, place func(string) string) {
 	jobs := []string{dir}
 	if f.Folder != nil {
 		jobs = f.Folder.FinalJobs()
@@ -125,7 +126,7 @@ func (g *Gatherer) Sweep(a *app, s *cli.Session, t table.Table, checked referee.
 			other := filepath.Join(temporary, id.String())
 			j, err := s.KeptJob(a.Context, id)
 			if err == nil {
-				_, err = s.DownloadChecked(a.Context, checked, j, other, publisher.FetchOptions{WithoutInputs: true}, nil)
+				_, err = s.DownloadChecked(a.Context, checked, j, other, publisher.FetchOptions{WithoutInputs: true})
 			}
 			return other, err
 		})
@@ -179,6 +180,9 @@ func showGathered(say func(string, ...any), g publisher.Gathered) error {
 		to = "the current directory"
 	}
 	say("Gathered:     %s, in %s", what, to)
+	if g.Written+g.Unchanged+len(g.Conflicts) == 0 && g.Omitted == 0 {
+		say("No files:     the tasks wrote none; --out DIR saves what they printed")
+	}
 	if g.Provisional > 0 {
 		say("Not final:    the files of %s of a cancelled job; no result root covers them", terminal.Plural(g.Provisional, "task"))
 	}
@@ -207,11 +211,11 @@ func showGathered(say func(string, ...any), g publisher.Gathered) error {
 func ShowHowToGather(a *app, file *publisher.ChainFile, id task.JobID, servers string) {
 	step := file.Steps[len(file.Steps)-1]
 	dir := step.Gather
-	switch beside, only := step.WritesBeside(a.Context); {
-	case only:
-		dir = filepath.Join(dir, beside)
-	case beside != "":
-		a.Warn("%s writes some files beside itself, but job fetch --gather puts all files under one directory; move those files into %s afterwards", step.Program, beside)
+	switch outputs := step.Outputs(a.Context); {
+	case outputs.Only:
+		dir = filepath.Join(dir, outputs.Beside)
+	case outputs.Beside != "":
+		a.Warn("%s writes some files beside itself, but job fetch --gather puts all files under one directory; move those files into %s afterwards", step.Program, outputs.Beside)
 	}
 	if dir != "" {
 		a.Say("When it is done, gather its files with: sheaf job fetch %s --gather %s --server %s", id, terminal.ShellWord(dir), servers)

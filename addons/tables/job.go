@@ -11,7 +11,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
@@ -41,7 +40,7 @@ type JobFlags struct {
 }
 
 // Load reads the job. python reads its scripts.
-func (f *JobFlags) Load(a *app, python cpython.Tools) (chain *publisher.ChainFile, err error) {
+func (f *JobFlags) Load(a *app, python software.PythonTools) (chain *publisher.ChainFile, err error) {
 	if f.Module && len(f.Args) > 0 && (f.File == "python" || f.File == "python3") { // the command as it was written for a shell
 		f.File, f.Args = f.Args[0], f.Args[1:]
 	} else if !f.Module {
@@ -84,7 +83,7 @@ func (f *JobFlags) Load(a *app, python cpython.Tools) (chain *publisher.ChainFil
 	return chain, err
 }
 
-func (f *JobFlags) program(a *app, python cpython.Tools) (*publisher.JobFile, error) {
+func (f *JobFlags) program(a *app, python software.PythonTools) (*publisher.JobFile, error) {
 	dir, err := os.Getwd()
 	if err := cmp.Or(err, f.CheckSetup()); err != nil {
 		return nil, err
@@ -98,7 +97,7 @@ func (f *JobFlags) program(a *app, python cpython.Tools) (*publisher.JobFile, er
 	if f.Module {
 		c.Program, c.Module = "", f.File
 	}
-	file, err := c.JobFileContext(a.Context, dir)
+	file, err := c.JobFile(a.Context, dir)
 	if err != nil {
 		return nil, cmp.Or(a.Context.Err(), terminal.WithExit(err, terminal.ExitUsage))
 	}

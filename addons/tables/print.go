@@ -48,7 +48,6 @@ type Printer struct {
 	flags    Flags
 	plot     plot.Options
 	plotFile string
-	rounds   bool // the rows are a chain's rounds, and not tasks
 	told     bool // the rows are already on the screen
 
 	ended map[task.JobID]bool // the jobs of a sweep that are no longer running
@@ -228,7 +227,7 @@ func (p *Printer) summary(t table.Table, name, state string) string {
 	add(queued, "queued or in progress")
 	add(t.Count(table.Waiting)-queued, "without a result")
 	rows := "Tasks"
-	if p.rounds {
+	if t.Rounds {
 		rows = "Rounds"
 	} else if t.Packed() {
 		rows = "Calls"

@@ -11,7 +11,6 @@ import (
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
@@ -27,7 +26,7 @@ type RetryCommand struct {
 }
 
 func (c *RetryCommand) Run(a *app, watch WatchFunc) error {
-	if (len(c.Package) > 0 || c.Runtime != "") && !cpython.IsScript(c.File) {
+	if (len(c.Package) > 0 || c.Runtime != "") && !software.IsScript(c.File) {
 		return terminal.Usagef("--package and --runtime need a script; give the script's path after the job ID")
 	}
 	if c.asksForPackages() && (c.File == "" || c.Upgrade && c.Requirements == "" && !IsJobFile(c.File)) {
@@ -86,7 +85,7 @@ func (c *RetryCommand) plan(a *app, s *cli.Session, old *task.JobSpec) (*publish
 	if strings.HasSuffix(filepath.ToSlash(software.Local(dir, c.File)), "/"+software.Program{Name: c.File, Module: module}.ModuleFile()) {
 		line.Module = module // a new version of the module is started as the old one was
 	}
-	file, err := line.JobFileContext(a.Context, dir)
+	file, err := line.JobFile(a.Context, dir)
 	if err != nil {
 		return nil, cmp.Or(a.Context.Err(), terminal.WithExit(err, terminal.ExitUsage))
 	}

@@ -261,10 +261,10 @@ func (s *stream) runOnCluster(ctx context.Context, b batch, dir string) error {
 		return err
 	}
 	j, err := s.session.KeptJob(ctx, id)
-	if err == nil {
-		_, err = s.session.Download(ctx, j, dir, publisher.FetchOptions{WithoutInputs: true}, nil)
+	if err != nil {
+		return err
 	}
-	return err
+	return s.session.Download(ctx, j, dir, publisher.FetchOptions{WithoutInputs: true})
 }
 
 // submit returns the batch's job, which it submits unless that has happened before. If an earlier job had wrong results, it

@@ -80,7 +80,7 @@ func (c *TableCommand) ofChainFolder(p *Printer) error {
 	if err != nil {
 		return err
 	}
-	t, rounds, err := f.Table(p.Reader)
+	t, err := f.Table(p.Reader)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,6 @@ func (c *TableCommand) ofChainFolder(p *Printer) error {
 		}
 		author = first.Manifest.Publisher
 	}
-	p.rounds = rounds
 	return c.printFolder(p, t, author, "The chain "+f.Manifest.Name, f.Manifest.State)
 }
 
@@ -126,11 +125,11 @@ func withhold(verdict error, anyway bool) error {
 
 // FinishChain is Finish for the directory of a chain that has just run, and whose rounds are already on the screen.
 func (p *Printer) FinishChain(f *publisher.ChainFolder) error {
-	t, rounds, err := f.Table(p.Reader)
+	t, err := f.Table(p.Reader)
 	if err != nil {
 		return err
 	}
-	p.rounds, p.told = rounds, rounds
+	p.told = t.Rounds
 	if !p.told {
 		p.Rows(t)
 	}
@@ -158,7 +157,7 @@ func (p *Printer) FromCluster(s *cli.Session, id task.JobID) error {
 	} else if len(read.Jobs) > 1 {
 		name = fmt.Sprintf("The sweep of %d jobs", len(read.Jobs))
 	}
-	p.rounds, p.ended = read.Rounds, map[task.JobID]bool{}
+	p.ended = map[task.JobID]bool{}
 	for _, job := range read.Jobs {
 		p.ended[job.View.Job] = !publisher.Running.Is(job.View.State)
 	}

@@ -127,18 +127,18 @@ func TestFollowingATableSurvivesTheLeader(t *testing.T) {
 	})
 }
 
-// A volunteer slips a few wrong results past the checks, and is found out after their release.
+// A volunteer returns a few wrong results, and a referee refutes one after their release.
 func TestTablesHaveErrataApplied(t *testing.T) {
 	needsLong(t)
-	sweeptest.RunOn(t, coordinatortest.NewLegacy, 1, func(t *testing.T, c *sweeptest.Story) {
+	sweeptest.Run(t, 1, func(t *testing.T, c *sweeptest.Story) {
 		spec := c.Spec("sweep", "")
-		spec.Args, spec.Check = []string{"{from}"}, task.Check{Replicate: 1, MaxAttempts: 20, Bound: task.MaxBound}
+		spec.Args, spec.Check = []string{"{from}"}, task.Check{Replicate: 1, MaxAttempts: 20}
 		spec.Split = task.Split{Kind: task.SplitRange, Range: task.Range{To: 20_000, Step: 1}}
 		id := c.Publisher.Submit(spec)
 		var hosts []*coordinatortest.Host
 		for n := range 6 {
 			hosts = append(hosts, c.NewHost(2+n, func(k *task.Task) (task.Exit, map[string]string) {
-				if n == 0 && k.Job == id && (k.Index > 1000 && k.Index < 12_000 && k.Index%1013 == 0 || k.Index > 16_384) {
+				if n == 0 && k.Job == id && k.Index%1013 == 0 {
 					return 0, map[string]string{task.OutputStdout: "lie"}
 				}
 				return 0, map[string]string{task.OutputStdout: "truth"}
@@ -155,12 +155,22 @@ func TestTablesHaveErrataApplied(t *testing.T) {
 		if text := <-followed; !strings.Contains(text, `"waiting":0}`+"\n"+unchecked) {
 			t.Errorf("following ended with %s", text[max(0, len(text)-300):])
 		}
-		if c.Job(id).Errata == 0 {
-			t.Fatal("no wrong result was released: the test shows nothing")
+		c.Publisher.Refute(id, 0, "truth")
+		for range 100 {
+			c.Publisher.ConfirmCorrections(id)
+			for _, h := range hosts {
+				h.Contact(64)
+			}
+			time.Sleep(100 * time.Millisecond)
 		}
+		if c.Job(id).Errata == 0 {
+			t.Fatal("no wrong result was corrected: the test shows nothing")
+		}
+		// A refuted job's table is withheld until a new sample has matched.
+		c.Publisher.Do(protocol.PurposeEndSample, protocol.EndSample{Job: id, Certificate: protocol.Certificate{Sample: 300, Round: 1}})
 		for from, csv := range map[string]string{"command": c.Table(nil, id, tables.Flags{CSV: "-"}), "site": string(c.Get(protocol.JobPath(id) + "/table.csv"))} {
 			if n := strings.Count(csv, ",truth\n"); n != 20_000 {
-				t.Errorf("the %s has %d right results of 20,000", from, n)
+				t.Errorf("the %s has %d right results of 20,000: %.600s", from, n, csv)
 			}
 		}
 	})

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/ed25519"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/remote"
-	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
@@ -76,24 +74,6 @@ func (a *Account) Borrow() (s *remote.Session, release func()) {
 	}
 }
 
-// CheckUpgraded rejects a cluster that still has coordinators of the first release. They know neither roles nor bans,
-// and their answers would look as if they were not coordinators at all.
-func (a *Account) CheckUpgraded(ctx context.Context) error {
-	v, err := a.Remote.Cluster(ctx)
-	if err == nil && v.NewestMeter == 0 { // unlike the cluster's version, it is right from a new cluster's first moment
-		return errors.New("some coordinators of this cluster are too old for this command; upgrade all of them first")
-	}
-	return err
-}
-
-// CallUpgraded is Call for requests that the first release does not know.
-func (a *Account) CallUpgraded(ctx context.Context, purpose protocol.Purpose, payload any) (*protocol.Done, error) {
-	if err := a.CheckUpgraded(ctx); err != nil {
-		return nil, err
-	}
-	return a.Call(ctx, purpose, payload)
-}
-
 // UploadProgram uploads and publishes a program. Errors refer to it by the name file.
 func (a *Account) UploadProgram(ctx context.Context, project, app, file string, p *publisher.Program) (*protocol.Done, error) {
 	digest := task.Sum(p.Module)
@@ -101,14 +81,10 @@ func (a *Account) UploadProgram(ctx context.Context, project, app, file string, 
 	if err := a.Remote.Upload(ctx, a.Key, protocol.PathBlobs, digest, int64(len(p.Module)), open); err != nil {
 		return nil, fmt.Errorf("uploading %s: %w", file, err)
 	}
-	return a.Publish(ctx, project, app, digest, p.Meter)
+	return a.publish(ctx, project, app, digest, p.Meter, false)
 }
 
-// Publish signs and publishes an uploaded program.
-func (a *Account) Publish(ctx context.Context, project, app string, program task.Digest, meter uint16) (*protocol.Done, error) {
-	return a.publish(ctx, project, app, program, meter, false)
-}
-
+// publish signs and publishes an uploaded program.
 func (a *Account) publish(ctx context.Context, project, app string, program task.Digest, meter uint16, private bool) (*protocol.Done, error) {
 	return a.session.Call(ctx, protocol.PurposePublish, protocol.Publish{
 		Project: project, App: app, Program: program, Meter: meter, Private: private,
@@ -120,36 +96,19 @@ func (a *Account) publish(ctx context.Context, project, app string, program task
 // 0. It tells say what takes long or may surprise. It may be repeated: what is there is left as it is. A plan
 // without a project gets the one that is named after the account.
 func (a *Account) Submit(ctx context.Context, plan *publisher.Plan, within task.Millis, say sayFunc) (task.JobID, error) {
-	return againIfMissing(ctx, func(ctx context.Context) (task.JobID, error) { return a.submitJob(ctx, plan, within, say) })
-}
-
-// uploadAgain marks the context of a submission that skips no upload.
-type uploadAgain struct{}
-
-// againIfMissing repeats a submission once if the cluster lacks one of its files. That may have been deleted as unused
-// meanwhile, or turned out to be damaged.
-func againIfMissing[T any](ctx context.Context, submit func(context.Context) (T, error)) (T, error) {
-	result, err := submit(ctx)
-	if protocol.HasCode(err, protocol.CodeMissingBlob) {
-		return submit(context.WithValue(ctx, uploadAgain{}, true))
-	}
-	return result, err
-}
-
-func (a *Account) submitJob(ctx context.Context, plan *publisher.Plan, within task.Millis, say sayFunc) (task.JobID, error) {
-	defer a.hold(ctx, plan.Blobs)()
-	if err := a.provideJob(ctx, plan, say); err != nil {
-		return task.JobID{}, err
-	}
-	return a.request(ctx, a.session, plan, within)
+	return a.withFiles(ctx, plan.Blobs, func(ctx context.Context) (task.JobID, error) {
+		if err := a.provideJob(ctx, plan, say); err != nil {
+			return task.JobID{}, err
+		}
+		return a.request(ctx, a.session, plan, within)
+	})
 }
 
 // SubmitOnce uploads a plan's blobs and submits it, after Provide has been called with the same programs. If a job of
 // this name was submitted in the same way within state.SessionKept, the error has protocol.CodeReusedNumber.
 func (a *Account) SubmitOnce(ctx context.Context, plan *publisher.Plan, say sayFunc) (task.JobID, error) {
 	plan.Protect()
-	return againIfMissing(ctx, func(ctx context.Context) (task.JobID, error) {
-		defer a.hold(ctx, plan.Blobs)()
+	return a.withFiles(ctx, plan.Blobs, func(ctx context.Context) (task.JobID, error) {
 		if err := a.uploadAll(ctx, plan.Blobs, say, &plan.Spec); err != nil {
 			return task.JobID{}, err
 		}
@@ -159,7 +118,7 @@ func (a *Account) SubmitOnce(ctx context.Context, plan *publisher.Plan, say sayF
 
 // Provide does all that Submit does before it submits the job.
 func (a *Account) Provide(ctx context.Context, plan *publisher.Plan, say sayFunc) error {
-	_, err := againIfMissing(ctx, func(ctx context.Context) (any, error) { return nil, a.provideJob(ctx, plan, say) })
+	_, err := a.withFiles(ctx, nil, func(ctx context.Context) (task.JobID, error) { return task.JobID{}, a.provideJob(ctx, plan, say) })
 	return err
 }
 
@@ -169,17 +128,15 @@ func (a *Account) provideJob(ctx context.Context, plan *publisher.Plan, say sayF
 		return err
 	}
 	plan.Protect()
-	if plan.Spec.Stdin != "" || plan.Spec.Image != nil || plan.Keep != 0 {
-		if err := a.requireMeter(ctx, wasm.FolderMeter, "the stdin, image and keep settings yet"); err != nil {
-			return err
-		}
-	}
-	return a.provide(ctx, plan.Project, &plan.Blobs, plan.Versions, plan.NeedsSetup(), say, &plan.Spec)
+	return a.provide(ctx, plan.Project, plan.Blobs, plan.Versions, say, &plan.Spec)
 }
 
 func (a *Account) request(ctx context.Context, session *remote.Session, plan *publisher.Plan, within task.Millis) (task.JobID, error) {
 	publisher.Salt(&plan.Spec)
-	request := protocol.Submit{Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within, Keep: plan.Keep, Refereeing: a.refereeing(plan.Strict)}
+	request := protocol.Submit{
+		Project: plan.Project, Spec: protocol.EncodeSpec(&plan.Spec), Within: within, Keep: plan.Keep,
+		Refereeing: protocol.Refereeing{Attends: a.Attends, Strict: plan.Strict},
+	}
 	return a.submit(ctx, session, protocol.PurposeSubmit, request, request.Spec, plan.Strict, plan.Blobs)
 }
 
@@ -189,32 +146,31 @@ func (a *Account) SubmitChain(ctx context.Context, plan *publisher.ChainPlan, wi
 	if err := plan.Consent(nil); err != nil {
 		return task.JobID{}, err
 	}
-	if err := a.fitPacking(ctx, plan, say); err != nil {
-		return task.JobID{}, err
-	}
 	if job := plan.Job(); job != nil {
 		return a.Submit(ctx, job, within, say)
 	}
-	return againIfMissing(ctx, func(ctx context.Context) (task.JobID, error) { return a.submitSteps(ctx, plan, say) })
-}
-
-func (a *Account) submitSteps(ctx context.Context, plan *publisher.ChainPlan, say sayFunc) (task.JobID, error) {
-	defer a.hold(ctx, plan.Blobs)()
 	if err := plan.Protect(); err != nil {
 		return task.JobID{}, publisher.CodeUsage.Errorf("%w", err)
 	}
-	for _, job := range JobsOf(&plan.Chain) {
+	jobs := JobsOf(&plan.Chain)
+	if jobs[0].Private != nil {
+		if err := a.requireVersion5(ctx, "private chains"); err != nil {
+			return task.JobID{}, err
+		}
+	}
+	for _, job := range jobs {
 		publisher.Salt(job)
 	}
-	if err := a.provide(ctx, plan.Project, &plan.Blobs, plan.Versions, plan.NeedsSetup(), say, JobsOf(&plan.Chain)...); err != nil {
-		return task.JobID{}, err
-	}
-	request := protocol.SubmitChain{Project: plan.Project, Chain: protocol.EncodeChain(&plan.Chain), Keep: plan.Keep, Refereeing: a.refereeing(plan.Strict)}
-	id, err := a.submit(ctx, a.session, protocol.PurposeSubmitChain, request, request.Chain, plan.Strict, plan.Blobs)
-	if protocol.HasCode(err, protocol.CodeMalformed) {
-		err = fmt.Errorf("the cluster does not support rounds and chains yet (%w); ask its operator to upgrade it, or use sheaf job run", err)
-	}
-	return id, err
+	return a.withFiles(ctx, plan.Blobs, func(ctx context.Context) (task.JobID, error) {
+		if err := a.provide(ctx, plan.Project, plan.Blobs, plan.Versions, say, jobs...); err != nil {
+			return task.JobID{}, err
+		}
+		request := protocol.SubmitChain{
+			Project: plan.Project, Chain: protocol.EncodeChain(&plan.Chain), Keep: plan.Keep,
+			Refereeing: protocol.Refereeing{Attends: a.Attends, Strict: plan.Strict},
+		}
+		return a.submit(ctx, a.session, protocol.PurposeSubmitChain, request, request.Chain, plan.Strict, plan.Blobs)
+	})
 }
 
 // JobsOf returns the job of each step of a chain.
@@ -225,16 +181,13 @@ func JobsOf(chain *task.Chain) (jobs []*task.JobSpec) {
 	return jobs
 }
 
-// provide adapts jobs to what the cluster supports, creates their project, uploads their files, and publishes their
-// programs. The jobs get the meters that MeterFor chooses.
-func (a *Account) provide(ctx context.Context, project string, blobs *[]publisher.Blob, versions []publisher.Version, needsSetup bool, say sayFunc, jobs ...*task.JobSpec) error {
+// provide checks that the cluster can take some jobs, creates their project, uploads their files, and publishes their
+// programs.
+func (a *Account) provide(ctx context.Context, project string, blobs []publisher.Blob, versions []publisher.Version, say sayFunc, jobs ...*task.JobSpec) error {
 	if err := a.checkPrivacy(ctx, jobs[0]); err != nil {
 		return err
 	}
-	if err := a.fit(ctx, needsSetup, say, jobs); err != nil {
-		return err
-	}
-	if err := a.requireJoins(ctx, jobs); err != nil {
+	if err := a.checkFeatures(ctx, jobs); err != nil {
 		return err
 	}
 	if notice := a.ClosingNotice(ctx); notice != "" {
@@ -246,15 +199,11 @@ func (a *Account) provide(ctx context.Context, project string, blobs *[]publishe
 		}
 		return err
 	}
-	if err := a.uploadAll(ctx, *blobs, say, jobs...); err != nil {
+	if err := a.uploadAll(ctx, blobs, say, jobs...); err != nil {
 		return err
 	}
 	for _, v := range versions {
-		meter, err := a.MeterFor(ctx, project, v, say)
-		if err != nil {
-			return err
-		}
-		_, err = a.publish(ctx, project, v.App, v.Program, meter, !isPublic(jobs, v.Program))
+		_, err := a.publish(ctx, project, v.App, v.Program, v.Meter, !isPublic(jobs, v.Program))
 		if protocol.HasCode(err, protocol.CodeConflict) { // a job names the program itself, so it does with the other name
 			if jobs[0].Private == nil { // a private job's app has no name of its own
 				say("The program for app %s is already published in project %s under a different name, and keeps that name.", v.App, project)
@@ -262,17 +211,8 @@ func (a *Account) provide(ctx context.Context, project string, blobs *[]publishe
 		} else if err != nil {
 			return err
 		}
-		for _, job := range jobs {
-			replaceMeter(job, v, meter)
-		}
 	}
 	return nil
-}
-
-// refereeing returns what a submission says about the sample. Older clusters would reject the field.
-func (a *Account) refereeing(strict bool) protocol.Refereeing {
-	known := a.Remote.Contact().View.Samples
-	return protocol.Refereeing{Attends: a.Attends && known, Strict: strict && known}
 }
 
 func (a *Account) submit(ctx context.Context, session *remote.Session, purpose protocol.Purpose, payload any, spec []byte, strict bool, blobs []publisher.Blob) (task.JobID, error) {

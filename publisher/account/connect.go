@@ -71,7 +71,7 @@ func Connect(ctx context.Context, c Config) (*Account, error) {
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), err)
 	}
-	err = clusters.checkClaim(r.Contact(), given)
+	err = cmp.Or(clusters.checkClaim(r.Contact(), given), checkVersion(r.Contact().View))
 	if err != nil {
 		r.Close()
 		return nil, err

@@ -2,7 +2,6 @@ package account
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 
@@ -12,9 +11,6 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 )
-
-// ErrNoPartnerList means that a cluster runs a release without partner lists.
-var ErrNoPartnerList = errors.New("the cluster is too old to support partners; its operator must upgrade all coordinators")
 
 // Partners returns the cluster's verified partner list, and remembers whose addresses it names.
 func (a *Account) Partners(ctx context.Context) (*protocol.PartnerList, error) {
@@ -26,9 +22,6 @@ func (a *Account) Partners(ctx context.Context) (*protocol.PartnerList, error) {
 }
 
 func (a *Account) readPartners(ctx context.Context) (*protocol.PartnerList, error) {
-	if !a.Remote.Contact().View.Image2 { // the route came with the same release; a missing route would be retried slowly
-		return nil, ErrNoPartnerList
-	}
 	signed, err := a.Read(ctx, protocol.PathSignedPartners, protocol.MaxPartnerList)
 	if err != nil {
 		return nil, err
@@ -55,7 +48,10 @@ func (a *Account) Visit(ctx context.Context, to remote.Config) (*Visit, error) {
 		return nil, publisher.CodeUsage.Errorf("%w", err)
 	}
 	v := &Visit{Account: New(r, nil)}
-	_, err = r.Cluster(ctx)
+	view, err := r.Cluster(ctx)
+	if err == nil {
+		err = checkVersion(view)
+	}
 	if err == nil {
 		config.Servers = []string{r.Contact().At.String()}
 		v.Config = config

@@ -52,7 +52,7 @@ type runningList struct {
 	jobs  map[task.JobID]protocol.RunningJob
 }
 
-// listRunning returns the latest list, or nil if there is none, as on an older cluster. One caller at a time renews it,
+// listRunning returns the latest list, or nil if there is none yet. One caller at a time renews it,
 // and the others do not wait for that.
 func (a *Account) listRunning(ctx context.Context) *runningList {
 	r := &a.running
@@ -60,7 +60,7 @@ func (a *Account) listRunning(ctx context.Context) *runningList {
 		return r.latest.Load()
 	}
 	defer r.asking.Unlock()
-	if asked := time.Now(); !asked.Before(r.next) && a.Remote.Contact().View.Samples { // the list came with the samples
+	if asked := time.Now(); !asked.Before(r.next) {
 		var jobs []protocol.RunningJob
 		if a.Remote.GetSignedJSON(ctx, protocol.PathRunning, &jobs, a.Key) == nil {
 			list := &runningList{asked, make(map[task.JobID]protocol.RunningJob, len(jobs))}

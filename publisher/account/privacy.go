@@ -9,19 +9,11 @@ import (
 	"github.com/sheafgrid/sheaf/task/charter"
 )
 
-// checkPrivacy refuses a cluster that would not keep a job as private as its owner asks. It comes before any upload. Older
-// clusters would apply their limit without asking.
+// checkPrivacy refuses a cluster that would not keep a job as private as its owner asks. It comes before any upload. A
+// cluster of version 4 would apply their limit without asking.
 func (a *Account) checkPrivacy(ctx context.Context, job *task.JobSpec) error {
 	if job.Private == nil {
 		return nil
-	}
-	cluster, err := a.View(ctx)
-	if err != nil {
-		return err
-	}
-	if !cluster.Private {
-		return publisher.CodeUsage.Errorf("this cluster is too old for private jobs, so nothing was uploaded; ask its operator to upgrade it, " +
-			"or let everyone read the job with --public, or public: yes in a job file")
 	}
 	a.Remote.SignReads()
 	view, err := Get[protocol.PolicyView](ctx, a, protocol.PathPolicy)

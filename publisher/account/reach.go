@@ -30,14 +30,10 @@ type Reach struct {
 
 // Reach asks how many machines may run a project's jobs, which are usually the steps of a chain. If the jobs or their
 // reductions have different needs, it describes the one that is hardest to run. The count is only advice, so Reach
-// returns nil if the cluster is too old to count, refuses, or does not answer promptly.
+// returns nil if the cluster refuses, or does not answer promptly.
 func (a *Account) Reach(ctx context.Context, project string, jobs ...*task.JobSpec) *Reach {
 	ctx, cancel := context.WithTimeout(ctx, SlowAnswer)
 	defer cancel()
-	cluster, err := a.View(ctx)
-	if err != nil || !cluster.Image2 { // the route came with the same release; a missing route would be retried slowly
-		return nil
-	}
 	key := a.Key
 	if key == nil { // ask as any newcomer would
 		_, key, _ = ed25519.GenerateKey(nil) // the system's source of randomness does not fail

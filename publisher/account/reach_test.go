@@ -1,14 +1,9 @@
 package account
 
 import (
-	"encoding/json"
-	"log/slog"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -34,25 +29,5 @@ func TestReachSaysWhetherChecksCanPass(t *testing.T) {
 		if r := reachOf("lab", &c.job, 0, c.view); r.Enough != c.enough || !strings.Contains(r.Text(), c.says) {
 			t.Errorf("%s: got %t and %q, want %t and %q", name, r.Enough, r.Text(), c.enough, c.says)
 		}
-	}
-}
-
-// A missing route is retried with pauses, which would delay every submission to an old cluster.
-func TestReachDoesNotAskOldClusters(t *testing.T) {
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != protocol.PathCluster {
-			t.Errorf("the old cluster was asked for %s", r.URL.Path)
-		}
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(protocol.ClusterView{Cluster: task.ClusterID{1}})
-	}))
-	defer old.Close()
-	r, err := remote.Open(remote.Config{URLs: []string{old.URL}, Random: remote.NewRandom(), Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Close()
-	if got := New(r, nil).Reach(t.Context(), "lab", &task.JobSpec{}); got != nil {
-		t.Errorf("got %+v, want no count", got)
 	}
 }

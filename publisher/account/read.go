@@ -1,6 +1,7 @@
 package account
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -117,4 +118,19 @@ func (a *Account) Errata(ctx context.Context, id task.JobID) (all []protocol.Err
 		}
 		from = page.Next
 	}
+}
+
+// ResultPage returns a page of a level's results. For the job's publisher, it includes results that are not final.
+func (a *Account) ResultPage(ctx context.Context, id task.JobID, level uint8, query protocol.ResultsQuery) (protocol.ResultPage, error) {
+	query.Accepted = true
+	return Get[protocol.ResultPage](ctx, a, query.Path(id, level))
+}
+
+// OpenOutput opens one of the files of a result from such a page. It does not check the contents.
+func (a *Account) OpenOutput(ctx context.Context, id task.JobID, level uint8, r protocol.ResultView, file int) (io.ReadCloser, error) {
+	inline := map[string][]byte{task.OutputStdout: r.Stdout, task.OutputStderr: r.Stderr}[r.Files[file].Name]
+	if inline != nil {
+		return io.NopCloser(bytes.NewReader(inline)), nil
+	}
+	return a.Open(ctx, protocol.AcceptedOutputPath(id, level, r.Index, file), 0, a.Key)
 }

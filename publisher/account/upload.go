@@ -21,9 +21,11 @@ func (a *Account) uploadAll(ctx context.Context, blobs []publisher.Blob, say say
 		}
 	}
 	if public != nil {
-		if cluster, err := a.View(ctx); err != nil {
+		supported, err := a.hasVersion5(ctx)
+		if err != nil {
 			return err
-		} else if !cluster.PublicFiles {
+		}
+		if !supported {
 			public = nil
 		}
 	}
@@ -77,5 +79,5 @@ func (a *Account) isStored(ctx context.Context, path string, blob task.Digest) b
 		return false
 	}
 	v, err := Get[protocol.HeldView](ctx, a, protocol.HeldPath(blob))
-	return v.Held || err != nil // a cluster without that route has only public files
+	return err == nil && v.Held
 }

@@ -1,5 +1,3 @@
-//go:build !noaddons
-
 package cluster
 
 import (
@@ -8,9 +6,9 @@ import (
 	"github.com/sheafgrid/sheaf/addons/cpython/download"
 )
 
-// Released programs submit scripts without installing a runtime, so this file imports an add-on.
+// Go programs submit scripts without installing a runtime, so this file imports an add-on.
 
-// FetchPython downloads the cluster's Python runtime to path. It serves as cpython.Tools.Fetch.
+// FetchPython downloads the cluster's Python runtime to path. It serves as software.PythonTools.Fetch.
 func (c *Client) FetchPython(ctx context.Context, path string) error {
 	return download.Cluster{Account: c.account, Logf: c.logf}.Fetch(ctx, path)
 }

@@ -26,10 +26,6 @@ func (c *Client) Disagreements(ctx context.Context, j protocol.JobView) (found [
 	if !c.Owns(j) || j.Forgotten() {
 		return nil, nil
 	}
-	cluster, err := c.account.View(ctx)
-	if err != nil || !cluster.Setup { // the route came with setups, and a request for an unknown route is retried for long
-		return nil, err
-	}
 	for _, d := range jobsToExplain(j) {
 		d.Disagreement, err = account.Get[protocol.Disagreement](ctx, c.account, protocol.DisagreementPath(d.Job))
 		switch {
@@ -95,5 +91,6 @@ func disagreementAdvice(d protocol.Disagreement) string {
 			"and threads or processes that finish in varying order. If only the order of the lines differs, sort them." + check
 	}
 	return "The usual causes are unseeded random numbers, timestamps (also inside PDF and ZIP files), and threads that sum values in varying order. " +
-		"Seed the generator from an argument, and keep times out of the outputs. If only the last digits differ, set compare: {numeric: {rel: 1e-9}}." + check
+		"Seed the generator from an argument, and keep times out of the outputs. If the output is only a log, list it under compare.ignore. " +
+		"If only the last digits differ, set compare: {numeric: {rel: 1e-9}}." + check
 }

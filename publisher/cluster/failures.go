@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"slices"
 
@@ -78,7 +77,7 @@ func (c *Client) levelErrors(ctx context.Context, j protocol.JobView, l protocol
 		from = l.Begun - min(l.Begun, maxErrorPages*protocol.MaxPage)
 	}
 	for range maxErrorPages {
-		page, err := c.results(ctx, j.Job, l.Level, protocol.ResultsQuery{From: from, Limit: protocol.MaxPage})
+		page, err := c.account.ResultPage(ctx, j.Job, l.Level, protocol.ResultsQuery{From: from, Limit: protocol.MaxPage})
 		if err != nil {
 			return nil, err
 		}
@@ -136,12 +135,8 @@ func (c *Client) dropsStderr(ctx context.Context, job task.JobID, level uint8) b
 
 // TaskLog returns the end of what a task printed, as one volunteer reported it, if the sandbox stopped the task or its
 // results leave out a stream. Only the job's publisher may read it, and a cluster does not keep it for certain.
-func (c *Client) TaskLog(ctx context.Context, job task.JobID, level uint8, index uint64) (log protocol.TaskLog, err error) {
-	cluster, err := c.account.View(ctx)
-	if err != nil || !cluster.Logs { // a request for an unknown route is retried for long
-		return log, cmp.Or(err, errors.New("this cluster does not keep the logs of tasks yet; ask its operator to upgrade it"))
-	}
-	log, err = account.Get[protocol.TaskLog](ctx, c.account, protocol.TaskLogPath(job, level, index))
+func (c *Client) TaskLog(ctx context.Context, job task.JobID, level uint8, index uint64) (protocol.TaskLog, error) {
+	log, err := account.Get[protocol.TaskLog](ctx, c.account, protocol.TaskLogPath(job, level, index))
 	log.Log = *log.Clean()
 	return log, err
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/integrity/publiclog"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
@@ -25,10 +24,10 @@ func (c *Client) Fetch(ctx context.Context, id task.JobID, dir string) (err erro
 	if err == nil {
 		err = c.WarnOfOtherJobs(ctx, j, c.logf)
 	}
-	if err == nil {
-		_, err = c.Download(ctx, j, dir, publisher.FetchOptions{}, func(uint64, uint64) {})
+	if err != nil {
+		return err
 	}
-	return err
+	return c.Download(ctx, j, dir, publisher.FetchOptions{})
 }
 
 // WarnOfOtherJobs calls warn if a job's results are only a part of a sweep.
@@ -44,27 +43,21 @@ func (c *Client) WarnOfOtherJobs(ctx context.Context, j protocol.JobView, warn f
 	return err
 }
 
-// Download is like Fetch, but takes options and reports what it wrote. The report has a Manifest for an ordinary job,
-// and a Folder for a chain. jobDone is called after each job of a chain. It downloads wrong or unchecked results too, and
-// then returns the report together with the error.
-func (c *Client) Download(ctx context.Context, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
+// Download is like Fetch, but takes options. It downloads wrong or unchecked results too, before it returns their error.
+func (c *Client) Download(ctx context.Context, j protocol.JobView, dir string, options publisher.FetchOptions) error {
 	report, err := c.Check(ctx, table.Reader{}, j)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		_, err = c.DownloadChecked(ctx, report, j, dir, options)
 	}
-	f, err := c.DownloadChecked(ctx, report, j, dir, options, jobDone)
-	if err != nil {
-		return nil, err
-	}
-	return f, report.Err()
+	return cmp.Or(err, report.Err())
 }
 
 // DownloadChecked is Download for results that a report covers. It leaves the report's error to the caller.
-func (c *Client) DownloadChecked(ctx context.Context, report referee.Report, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
+func (c *Client) DownloadChecked(ctx context.Context, report referee.Report, j protocol.JobView, dir string, options publisher.FetchOptions) (*publisher.Fetched, error) {
 	if report.State != "" {
 		options.Statement = &report.Statement
 	}
-	f, err := c.download(ctx, j, dir, options, jobDone)
+	f, err := c.download(ctx, j, dir, options)
 	if err != nil || !report.Checked() {
 		return f, err
 	}
@@ -77,29 +70,25 @@ func (c *Client) DownloadChecked(ctx context.Context, report referee.Report, j p
 	}
 	if err != nil { // the statement is about other results, so it must not stay
 		options.Statement = nil
-		_, failed := c.download(ctx, j, dir, options, jobDone)
+		_, failed := c.download(ctx, j, dir, options)
 		return nil, errors.Join(err, failed)
 	}
 	return f, nil
 }
 
-func (c *Client) download(ctx context.Context, j protocol.JobView, dir string, options publisher.FetchOptions, jobDone func(done, all uint64)) (*publisher.FetchedChain, error) {
+func (c *Client) download(ctx context.Context, j protocol.JobView, dir string, options publisher.FetchOptions) (*publisher.Fetched, error) {
 	from := c.Source()
 	if c.Owns(j) {
 		from = ownSource{source{c}}
 	}
 	if j.Chain == nil {
-		f, err := publisher.Fetch(ctx, from, j.Job, dir, options)
-		if err != nil {
-			return nil, err
-		}
-		return &publisher.FetchedChain{Fetched: *f, Jobs: 1, Errata: cmp.Or(f.Manifest.Errata, &publisher.ManifestErrata{}).Count}, nil
+		return publisher.Fetch(ctx, from, j.Job, dir, options)
 	}
 	chain, err := c.chain(ctx, j.Job)
 	if err != nil {
 		return nil, err
 	}
-	return publisher.FetchChain(ctx, from, &j, chain, dir, options, jobDone)
+	return publisher.FetchChain(ctx, from, &j, chain, dir, options)
 }
 
 // Source returns the cluster as a source of public results.
@@ -179,15 +168,9 @@ func (s source) Output(ctx context.Context, id task.JobID, level uint8, index ui
 type ownSource struct{ source }
 
 func (s ownSource) AcceptedResults(ctx context.Context, id task.JobID, from uint64, limit int) (protocol.ResultPage, error) {
-	return s.results(ctx, id, 0, protocol.ResultsQuery{From: from, Limit: limit})
+	return s.account.ResultPage(ctx, id, 0, protocol.ResultsQuery{From: from, Limit: limit})
 }
 
 func (s ownSource) AcceptedOutput(ctx context.Context, id task.JobID, index uint64, file int) (io.ReadCloser, error) {
 	return s.account.Open(ctx, protocol.AcceptedOutputPath(id, 0, index, file), 0, s.account.Key)
-}
-
-// results returns a page of results. For the job's publisher, it includes results that are not final.
-func (c *Client) results(ctx context.Context, id task.JobID, level uint8, query protocol.ResultsQuery) (protocol.ResultPage, error) {
-	query.Accepted = true
-	return account.Get[protocol.ResultPage](ctx, c.account, query.Path(id, level))
 }

@@ -67,7 +67,6 @@ func (c *Client) named(ctx context.Context, name string) ([]protocol.JobView, er
 	if err != nil {
 		return nil, err
 	}
-	jobs = slices.DeleteFunc(jobs, func(j protocol.JobView) bool { return j.Name != name }) // older coordinators ignore the filter
 	if notID == nil || slices.ContainsFunc(jobs, c.Owns) {
 		jobs = slices.DeleteFunc(jobs, func(j protocol.JobView) bool { return !c.Owns(j) })
 	}

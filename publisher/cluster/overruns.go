@@ -24,9 +24,6 @@ func (c *Client) Overruns(ctx context.Context, j protocol.JobView) (kinds []Fail
 	if !c.Owns(j) || !publisher.Running.Is(j.State) || j.Progress == nil || j.Progress.Attempts == j.Progress.Returned {
 		return nil, nil
 	}
-	if cluster, err := c.account.View(ctx); err != nil || !cluster.Logs {
-		return nil, err
-	}
 	level := j.Progress.Level
 	stopped, err := account.Get[[]protocol.ResultView](ctx, c.account, fmt.Sprintf("%s/levels/%d/stopped", protocol.JobPath(j.Job), level))
 	if err != nil || len(stopped) == 0 {

@@ -57,7 +57,7 @@ func CheckForgettable(j protocol.JobView, cancel string) error {
 
 // Forget permanently deletes a job's results and inputs, as soon as no other job needs them. It returns the updated job.
 func (c *Client) Forget(ctx context.Context, id task.JobID) (protocol.JobView, error) {
-	if _, err := c.account.CallUpgraded(ctx, protocol.PurposeForget, protocol.Forget{Job: id}); err != nil {
+	if _, err := c.account.Call(ctx, protocol.PurposeForget, protocol.Forget{Job: id}); err != nil {
 		return protocol.JobView{}, err
 	}
 	return c.Job(ctx, id)
@@ -75,7 +75,7 @@ func (c *Client) Expiring(ctx context.Context) ([]protocol.JobView, error) {
 		return nil, nil
 	}
 	view, err := c.account.Remote.Cluster(ctx)
-	if err != nil || view.Version < 2 {
+	if err != nil {
 		return nil, err
 	}
 	jobs, err := c.Kept(ctx, url.Values{"publisher": {protocol.PublicKey(c.account.Key).String()}, "goes_before": {fmt.Sprint(int64(view.Time + 30*charter.Day))}})

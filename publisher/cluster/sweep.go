@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -144,10 +143,6 @@ func continuations(ctx context.Context, first task.JobID, list func(context.Cont
 		if err != nil {
 			return nil, err
 		}
-		if len(all) > 0 && slices.ContainsFunc(page, func(j protocol.JobView) bool { return j.Job == all[0].Job }) {
-			return nil, fmt.Errorf("the sweep has more than %d jobs, and the cluster is too old to list them all; ask the operator to upgrade it, or fetch each job by its ID", protocol.MaxJobsListed)
-		}
-		page = slices.DeleteFunc(page, func(j protocol.JobView) bool { return j.Continues != first }) // older coordinators ignore the filter
 		all = append(all, page...)
 		if len(page) < protocol.MaxJobsListed {
 			return all, nil
@@ -184,36 +179,34 @@ func (c *Client) Blobs(ctx context.Context) table.Blobs {
 
 var errOtherBytes = publisher.CodeCheckFailed.Errorf("the data sent by the cluster does not match its listing; try again")
 
-// updateErrata replaces final results that turned out to be wrong. A new correction may appear anywhere in the
-// list.
+// updateErrata replaces final results that turned out to be wrong. A new correction may appear anywhere in the list.
 func (sw *sweep) updateErrata(ctx context.Context, j *SweepJob) error {
-	for from := uint64(0); j.errata != j.View.Errata; {
-		page, err := sw.client.Source().Errata(ctx, j.View.Job, from, protocol.MaxPage)
+	if j.errata == j.View.Errata {
+		return nil
+	}
+	errata, err := sw.client.account.Errata(ctx, j.View.Job)
+	if err != nil {
+		return err
+	}
+	for _, e := range errata {
+		if e.Level > 0 || e.Index >= uint64(len(j.held)) || j.held[e.Index].Outcome == e.Now {
+			continue
+		}
+		right, err := sw.client.Source().Results(ctx, e.By.Job, 0, e.By.Task, 1)
 		if err != nil {
 			return err
 		}
-		for _, e := range page.Errata {
-			if e.Level > 0 || e.Index >= uint64(len(j.held)) || j.held[e.Index].Outcome == e.Now {
-				continue
-			}
-			right, err := sw.client.Source().Results(ctx, e.By.Job, 0, e.By.Task, 1)
-			if err != nil {
-				return err
-			}
-			if len(right.Results) != 1 || right.Results[0].Output != e.Now.Output || right.Results[0].Exit != e.Now.Exit {
-				return fmt.Errorf("the result of task %d was wrong, but the cluster did not send the corrected result; try again", e.Index)
-			}
-			if err := sw.read(ctx, table.OfTask(j.Rows, e.Index), e.By.Job, right.Results[0]); err != nil {
-				return err
-			}
-			j.held[e.Index] = heldResult{e.Now, true}
-			sw.tell(table.OfTask(j.Rows, e.Index))
+		if len(right.Results) != 1 || right.Results[0].Output != e.Now.Output || right.Results[0].Exit != e.Now.Exit {
+			return fmt.Errorf("the result of task %d was wrong, but the cluster did not send the corrected result; try again", e.Index)
 		}
-		if page.Done || page.Next <= from {
-			j.errata = j.View.Errata
+		rows := table.OfTask(j.Rows, e.Index)
+		if err := sw.read(ctx, rows, e.By.Job, right.Results[0]); err != nil {
+			return err
 		}
-		from = page.Next
+		j.held[e.Index] = heldResult{e.Now, true}
+		sw.tell(rows)
 	}
+	j.errata = j.View.Errata
 	return nil
 }
 
@@ -227,7 +220,7 @@ func (sw *sweep) updateResults(ctx context.Context, j *SweepJob) error {
 			sw.options.Progress(from, all)
 		}
 		query := protocol.ResultsQuery{From: from, Limit: tablePage, Inline: !sw.options.exitsOnly, Known: j.tags[from]}
-		page, err := sw.client.results(ctx, j.View.Job, 0, query)
+		page, err := sw.client.account.ResultPage(ctx, j.View.Job, 0, query)
 		if err != nil {
 			return err
 		}
@@ -315,15 +308,8 @@ func (sw *sweep) read(ctx context.Context, rows []table.Row, job task.JobID, r p
 	if sw.options.exitsOnly && !rows[0].Spec.Packed() {
 		r.Files = nil
 	}
-	err := sw.options.Reader.ReadTask(rows, table.Result{Exit: r.Exit, Why: r.Why, Provisional: r.Provisional}, r.Files, func(k int) (_ io.Reader, err error) {
-		inline := r.Stdout
-		if r.Files[k].Name == task.OutputStderr {
-			inline = r.Stderr
-		}
-		body := io.NopCloser(bytes.NewReader(inline))
-		if inline == nil {
-			body, err = ownSource{source{sw.client}}.AcceptedOutput(ctx, job, r.Index, k)
-		}
+	err := sw.options.Reader.ReadTask(rows, table.Result{Exit: r.Exit, Why: r.Why, Provisional: r.Provisional}, r.Files, func(k int) (io.Reader, error) {
+		body, err := sw.client.account.OpenOutput(ctx, job, 0, r, k)
 		return publisher.CheckedOutput(body, r.Files[k], errOtherBytes), err
 	})
 	if err != nil {

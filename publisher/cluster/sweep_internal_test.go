@@ -11,22 +11,19 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-func TestLongSweepIsListedCompletelyOrRefused(t *testing.T) {
+func TestLongSweepIsListedCompletely(t *testing.T) {
 	first := task.JobID{1}
 	for _, n := range []int{0, 999, 1000, 2001} {
 		var jobs []protocol.JobView
 		for i := range n {
 			jobs = append(jobs, protocol.JobView{Job: task.JobID{2, byte(i >> 8), byte(i)}, Continues: first})
 		}
-		for _, old := range []bool{false, true} {
-			got, err := continuations(t.Context(), first, func(_ context.Context, query string) ([]protocol.JobView, error) {
-				from := 1 + slices.IndexFunc(jobs, func(j protocol.JobView) bool { return !old && strings.HasSuffix(query, "&before="+j.Job.String()) })
-				return jobs[from:min(from+protocol.MaxJobsListed, n)], nil
-			})
-			refused := old && n >= protocol.MaxJobsListed
-			if refused != (err != nil) || !refused && !reflect.DeepEqual(got, jobs) {
-				t.Errorf("%d jobs, old coordinator %t: got %d jobs, %v", n, old, len(got), err)
-			}
+		got, err := continuations(t.Context(), first, func(_ context.Context, query string) ([]protocol.JobView, error) {
+			from := 1 + slices.IndexFunc(jobs, func(j protocol.JobView) bool { return strings.HasSuffix(query, "&before="+j.Job.String()) })
+			return jobs[from:min(from+protocol.MaxJobsListed, n)], nil
+		})
+		if err != nil || !reflect.DeepEqual(got, jobs) {
+			t.Errorf("%d jobs: got %d jobs, %v", n, len(got), err)
 		}
 	}
 }

@@ -27,10 +27,9 @@ type TableOptions struct {
 
 // JobTable is a table together with the job that it belongs to.
 type JobTable struct {
-	Table  table.Table
-	Job    protocol.JobView // the sweep's current job, or a chain that has rounds or has not started a job
-	Jobs   []*SweepJob      // oldest first, without those that were forgotten
-	Rounds bool             // the rows are rounds, not tasks
+	Table table.Table
+	Job   protocol.JobView // the sweep's current job, or a chain that has rounds or has not started a job
+	Jobs  []*SweepJob      // oldest first, without those that were forgotten
 
 	Verdict error // see publisher.Verdict
 }
@@ -82,7 +81,7 @@ func (c *Client) readTable(ctx context.Context, id task.JobID, o TableOptions) (
 			return false, err
 		}
 		o.Status(t.Job)
-		t.Table, t.Rounds = publisher.RoundsTable(t.Job.Chain, o.Reader)
+		t.Table = publisher.RoundsTable(t.Job.Chain, o.Reader)
 		for _, row := range t.Table.Rows {
 			if row.State != table.Waiting && !reported[row.Job] && o.Changed != nil {
 				reported[row.Job] = true
@@ -90,11 +89,11 @@ func (c *Client) readTable(ctx context.Context, id task.JobID, o TableOptions) (
 			}
 		}
 		step, _ := LatestJob(t.Job.Chain)
-		return o.Follow && publisher.Running.Is(t.Job.State) && (t.Rounds || step < len(t.Job.Chain.Steps)-1), nil
+		return o.Follow && publisher.Running.Is(t.Job.State) && (t.Table.Rounds || step < len(t.Job.Chain.Steps)-1), nil
 	})
 	caveat := cpuCaveat(t.Job)
 	t.Table.Caveat = caveat
-	if err != nil || t.Rounds {
+	if err != nil || t.Table.Rounds {
 		return t, err
 	}
 	if chain := t.Job.Chain; chain != nil {
@@ -112,7 +111,7 @@ func (c *Client) readTable(ctx context.Context, id task.JobID, o TableOptions) (
 
 // ReadExits reads how the tasks of a job's sweep have ended. It skips their outputs, and draws no sample.
 func (c *Client) ReadExits(ctx context.Context, id task.JobID) (JobTable, error) {
-	return c.readSweep(ctx, id, TableOptions{exitsOnly: true, Status: func(protocol.JobView) {}})
+	return c.readSweep(ctx, id, TableOptions{exitsOnly: true})
 }
 
 func (c *Client) readSweep(ctx context.Context, id task.JobID, o TableOptions) (JobTable, error) {
@@ -122,7 +121,9 @@ func (c *Client) readSweep(ctx context.Context, id task.JobID, o TableOptions) (
 			return false, err
 		}
 		j := sw.current()
-		o.Status(j)
+		if o.Status != nil {
+			o.Status(j)
+		}
 		more := o.Follow && publisher.Running.Is(j.State)
 		if more && j.Helps != "" && j.WaitsFor != reason {
 			reason = j.WaitsFor

@@ -152,7 +152,7 @@ func (c *Client) failedRequests(ctx context.Context, id task.JobID) error {
 	if err != nil || !table.AnswersRequests(spec) {
 		return err
 	}
-	t, err := c.readSweep(ctx, id, TableOptions{Status: func(protocol.JobView) {}})
+	t, err := c.readSweep(ctx, id, TableOptions{})
 	return cmp.Or(err, publisher.FailedRequests(t.Table))
 }
 

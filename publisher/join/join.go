@@ -24,16 +24,23 @@ func (m Misfit) Error() string { return string(m) }
 
 func misfit(format string, args ...any) error { return Misfit(fmt.Sprintf(format, args...)) }
 
+// OnlyKinds tells users which files Can accepts.
+const OnlyKinds = "only .jsonl, .csv, .tsv, .txt, .npy, FASTA and FASTQ files can be joined"
+
 // Can reports whether Write knows the format of a file with this name.
 func Can(name string) bool {
-	return hasExt(name, ".jsonl", ".ndjson", ".csv", ".tsv", ".txt", ".npy", ".fasta", ".fa", ".fastq", ".fq")
+	return hasExt(name, ".jsonl", ".ndjson", ".csv", ".tsv", ".txt", ".npy", ".fasta", ".fa", ".fna", ".faa", ".fastq", ".fq")
 }
 
 // IsTable reports whether a name is that of a CSV or TSV file.
 func IsTable(name string) bool { return hasExt(name, ".csv", ".tsv") }
 
+// IsLog reports whether a file is a log, whose parts are joined whatever they say.
+func IsLog(name string) bool { return hasExt(name, ".log") }
+
+// hasExt ignores a final .gz.
 func hasExt(name string, exts ...string) bool {
-	return slices.Contains(exts, strings.ToLower(path.Ext(name)))
+	return slices.Contains(exts, path.Ext(strings.TrimSuffix(strings.ToLower(name), ".gz")))
 }
 
 // Write joins the parts of a file. Every part must have the header that the rule describes.

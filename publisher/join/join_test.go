@@ -2,6 +2,7 @@ package join
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -56,6 +57,10 @@ func TestUntestedText(t *testing.T) {
 		{"a.csv", "yes\nno\n|yes\nno\n|yes\n", `every task's table starts with "yes"` + unclear},
 		{"a.csv", "x,y\n|x\n", `one task's table starts with "x,y", another's with "x"` + unclear},
 		{"a.csv", "x,y\n|y,x\n", `one task's table starts with "x,y", another's with "y,x"` + unclear},
+		{"a.csv", "x,id\n|y,id\n", `one task's table starts with "x,id", another's with "y,id"` + unclear},
+		{"a.txt", "title\n1\n2\n|title\n3\n", `every task's text starts with "title"` + unclear},
+		{"a.txt", "yes\nno\n|yes\n", "yes\nno\nyes\n"},
+		{"a.txt", "1\n|2\n", "1\n2\n"},
 		{"a.csv", "x;y\n|x;z\n", `one task's table starts with "x,y", another's with "x,z"` + unclear},
 	} {
 		if got := joined(k[0], strings.Split(k[1], "|")...); got != k[2] {
@@ -161,4 +166,25 @@ func FuzzWrite(f *testing.F) {
 			Learn([]Test{{Parts: []Outputs{{name: a}, {name: b}}, Wholes: []Outputs{{name: a}, {name: b}}}})
 		}
 	})
+}
+
+func TestUnzip(t *testing.T) {
+	var zipped bytes.Buffer
+	w := gzip.NewWriter(&zipped)
+	if _, err := io.WriteString(w, "x\n1\n"); err != nil || w.Close() != nil {
+		t.Fatal(err)
+	}
+	part := zipped.Bytes()
+	if got, err := Unzip("a.CSV.gz", part); err != nil || string(got) != "x\n1\n" {
+		t.Errorf("got %q, %v; want the text", got, err)
+	}
+	if got, err := Unzip("a.tar.gz", part); err != nil || !bytes.Equal(got, part) {
+		t.Errorf("got %q, %v; want an archive left as it is", got, err)
+	}
+	for _, damaged := range [][]byte{part[:len(part)-1], []byte("x\n1\n")} {
+		_, err := Unzip("a.csv.gz", damaged)
+		if _, ok := errors.AsType[Misfit](err); !ok {
+			t.Errorf("%q: got %v, want a misfit", damaged, err)
+		}
+	}
 }

@@ -61,6 +61,26 @@ func Learn(tests []Test) (rules []task.Join, _ *Difference) {
 	return rules, nil
 }
 
+// CheckFormats returns an error if several parts wrote a file that no rule can join. The outputs are still compressed.
+func CheckFormats(parts []Outputs, whole Outputs) error {
+	for _, name := range (Test{Parts: parts, Wholes: []Outputs{whole}}).names() {
+		files := contents(parts, name)
+		if len(files) < 2 {
+			continue
+		}
+		for _, file := range files {
+			_, err := Unzip(name, file)
+			if !Can(name) && !bytes.Equal(file, whole[name]) {
+				err = Misfit("each task writes it from its part of the input, and " + OnlyKinds)
+			}
+			if err != nil {
+				return fmt.Errorf("%s cannot be joined: %w", strings.TrimPrefix(name, task.OutputDir), err)
+			}
+		}
+	}
+	return nil
+}
+
 // names returns the names of a test's outputs. If they are random, it leaves out those that only parts have.
 func (t Test) names() []string {
 	all := Outputs{}
@@ -88,6 +108,13 @@ func contents(runs []Outputs, name string) (files [][]byte) {
 // showsHeader reports whether a wrong header would have made a difference.
 func (t Test) showsHeader(name string) bool {
 	return len(slices.DeleteFunc(contents(t.Parts, name), isBlank)) > 1 && !t.hasRandomLength(name)
+}
+
+// HasRandomLength reports whether chance decides how many lines a joined file has, so that it was not compared.
+func (t Test) HasRandomLength() bool {
+	return slices.ContainsFunc(t.names(), func(name string) bool {
+		return (Can(name) || name == task.OutputStdout) && t.hasRandomLength(name)
+	})
 }
 
 func (t Test) hasRandomLength(name string) bool {

@@ -95,8 +95,19 @@ func differences(a, b string) (differing []int) {
 func sameNumber(a, b string, slack float64) bool {
 	x, errX := strconv.ParseFloat(a, 64)
 	y, errY := strconv.ParseFloat(b, 64)
-	tolerance := slack + 1e-5*math.Abs(min(x, y)) + 1.5*min(lastDigit(a), lastDigit(b))
+	size := math.Abs(min(x, y))
+	rounding := 1e-5 * size
+	if !fitsFloat32(x, a) || !fitsFloat32(y, b) { // as with a Unix time, of which that share would be hours
+		rounding = min(rounding, max(1, 1e-12*size))
+	}
+	tolerance := slack + rounding + 1.5*min(lastDigit(a), lastDigit(b))
 	return errX == nil && errY == nil && strings.ContainsAny(a+b, ".eE") && math.Abs(x-y) <= tolerance && !math.IsInf(x-y, 0)
+}
+
+// fitsFloat32 reports whether a float32 could have been printed as a text with the value x.
+func fitsFloat32(x float64, text string) bool {
+	shortest := strconv.FormatFloat(x, 'g', -1, 32)
+	return shortest == strconv.FormatFloat(x, 'g', -1, 64) || math.Abs(float64(float32(x))-x) <= lastDigit(text)
 }
 
 // lastDigit returns the value of a number's last digit. Trailing zeros may be missing, so it assumes at least two decimals.

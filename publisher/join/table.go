@@ -83,11 +83,15 @@ func (t *text) writeTable(w io.Writer, parts Parts) error {
 	return out.Error()
 }
 
+const remedy = ", and the job was not tested on a sample that shows whether that is a header; join the parts yourself"
+
 // Untested returns the rule for a file of which no test has told. Each task but the last was given that many items.
 // A table has a header if all its parts start with the same row. Where that row may as well be data, the parts are refused.
 func Untested(name string, items uint64, parts Parts) (task.Join, error) {
-	const remedy = ", and the job was not tested on a sample that shows whether that is a header; join the parts yourself"
 	rule := task.Join{Name: name, Sparse: IsTable(name)}
+	if hasExt(name, ".txt") {
+		return rule, refuseTitle(items, parts)
+	}
 	if !IsTable(name) {
 		return rule, nil
 	}
@@ -105,7 +109,8 @@ func Untested(name string, items uint64, parts Parts) (task.Join, error) {
 			continue
 		}
 		shared = false
-		if len(row) != len(first) || slices.Contains(first, row[0]) && !slices.ContainsFunc(row, isNumber) {
+		sharesName := slices.ContainsFunc(row, func(cell string) bool { return slices.Contains(first, cell) })
+		if len(row) != len(first) || sharesName && !slices.ContainsFunc(row, isNumber) {
 			return rule, misfit("one task's table starts with %.60q, another's with %.60q"+remedy, strings.Join(first, ","), strings.Join(row, ","))
 		}
 	}
@@ -119,6 +124,24 @@ func Untested(name string, items uint64, parts Parts) (task.Join, error) {
 		rule.Header = 1
 	}
 	return rule, nil
+}
+
+// refuseTitle refuses texts that all start with the same line, unless the first has just one line for each item.
+func refuseTitle(items uint64, parts Parts) error {
+	var title []byte
+	count := 0
+	for part := range parts {
+		line, _, _ := bytes.Cut(part, []byte("\n"))
+		if count == 0 && uint64(len(lines("", part))) == items || count > 0 && !bytes.Equal(line, title) {
+			return nil
+		}
+		title = bytes.Clone(line)
+		count++
+	}
+	if count < 2 {
+		return nil
+	}
+	return misfit("every task's text starts with %.60q"+remedy, title)
 }
 
 func isNumber(cell string) bool {

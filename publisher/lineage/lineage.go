@@ -90,7 +90,10 @@ func (w *walk) add(ctx context.Context, v protocol.JobView) (*Job, error) {
 	w.byID[j.ID] = j
 	var err error
 	switch {
-	case v.Forgotten() || v.Withheld():
+	case v.Withheld():
+		j.Reported.Why = "the job is private, so you cannot see whether a sample confirms its results"
+		w.list(j)
+	case v.Forgotten():
 		w.list(j)
 	case v.Chain != nil:
 		w.running = w.running || publisher.Running.Is(v.State)

@@ -1,5 +1,3 @@
-//go:build !noaddons
-
 package local
 
 import (
@@ -15,12 +13,12 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Go programs that use this package can run scripts and containers without any setup. That is a released promise, so
-// this file imports add-ons although it belongs to the core. The build tag noaddons leaves it out.
+// Go programs that use this package can run scripts and containers without any setup. Therefore
+// this file imports add-ons although it belongs to the core.
 
 // extensions returns what a sandbox process can do besides running WebAssembly on the CPU.
 func extensions() sandbox.Extensions {
@@ -51,14 +49,14 @@ func tryNative(ctx context.Context, r sandbox.Runner, meter uint16) error {
 	return containers.TryImage(ctx, r, dir, version)
 }
 
-// tryEnvironments adapts try to calls that run in environments.
-func tryEnvironments(try publisher.TryTask, say func(format string, args ...any)) publisher.TryTask {
-	return trials.InEnvironments(try, CheckEnvironments, say)
+// TryTask lets the planner measure calls, in the sandbox or in an environment. say is told about slow steps.
+func TryTask(say func(format string, args ...any)) publisher.TryTask {
+	return trials.InEnvironments(tryTask(say), CheckEnvironments, say)
 }
 
 // PythonTools lets package cpython use the sandbox and the user's cache directory.
-func PythonTools(say func(format string, args ...any)) cpython.Tools {
-	return cpython.Tools{Cache: userdir.Cache(), Say: say, Run: func(ctx context.Context, module []byte, args []string, in cpython.Files) ([]byte, error) {
+func PythonTools(say func(format string, args ...any)) software.PythonTools {
+	return software.PythonTools{Cache: userdir.Cache(), Say: say, Run: func(ctx context.Context, module []byte, args []string, in map[string][]byte) ([]byte, error) {
 		runner, err := NewRunner(say)
 		if err != nil {
 			return nil, err

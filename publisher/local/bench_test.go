@@ -29,7 +29,7 @@ func BenchmarkParameterRows(b *testing.B) {
 			must(0, os.WriteFile(filepath.Join(dir, "rows.csv"), text, 0o600))
 			must(0, os.WriteFile(filepath.Join(dir, "model.wasm"), numeric.Program(), 0o600))
 			open := func() *Job {
-				file := must(publisher.CommandLine{Program: "model.wasm", Table: "rows.csv"}.JobFile(dir))
+				file := must(publisher.CommandLine{Program: "model.wasm", Table: "rows.csv"}.JobFile(b.Context(), dir))
 				return must(openJob(must(file.Plan(b.Context())), task.JobID{}))
 			}
 			recordResults(b, open())
@@ -41,7 +41,7 @@ func BenchmarkParameterRows(b *testing.B) {
 				must(0, errors.Join(job.Save(b.Context(), out), job.Close(true)))
 				t, _, err := publisher.ReadTable(out, table.Reader{})
 				must(0, errors.Join(err, t.Sheet().WriteCSV(io.Discard)))
-				must(job.Files.plan.Extend(t.Rows, more, nil))
+				must(job.Files.plan.Extension(t.Rows, more, nil))
 			}
 		})
 	}

@@ -14,11 +14,6 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// TryTask lets the planner measure calls in the sandbox. say is told about slow steps.
-func TryTask(say func(format string, args ...any)) publisher.TryTask {
-	return tryEnvironments(tryTask(say), say)
-}
-
 func tryTask(say func(format string, args ...any)) publisher.TryTask {
 	shared := sync.OnceValues(func() (sandbox.Runner, error) { return NewRunner(say) }) // so that only one trial compiles
 	return func(ctx context.Context, plan *publisher.Plan) (trial publisher.Trial, err error) {

@@ -206,7 +206,7 @@ func (c *Chain) runStep(ctx context.Context, runner sandbox.Runner, cores, step 
 func (c *Chain) tidy() error {
 	err := c.Folder.SetAsideUnused()
 	if err == nil && c.passing && c.Stop == nil && c.FailedFinalStep() == "" {
-		_, err = c.Folder.DiscardEarlier()
+		err = c.Folder.DiscardEarlier()
 	}
 	return err
 }
@@ -228,8 +228,7 @@ func (c *Chain) Table(ctx context.Context, reader table.Reader) (table.Table, er
 		}
 		return reader.Rounds(rows), err
 	}
-	t, _, err := folder.Table(reader)
-	return t, err
+	return folder.Table(reader)
 }
 
 // Save copies the results so far into dir.

@@ -108,7 +108,7 @@ func (f *Files) Request(ctx context.Context, t *task.Task) (q sandbox.Request, e
 
 // pathOf returns the absolute path of a blob that is a file, or "" if it is none or has been replaced since.
 func pathOf(blob io.ReaderAt) string {
-	if path, ok := blob.(closedFile); ok {
+	if path, ok := blob.(ClosedFile); ok {
 		return string(path)
 	}
 	file, ok := blob.(*os.File)
@@ -174,7 +174,7 @@ func (f *Files) blob(ctx context.Context, d task.Digest) (io.ReaderAt, error) {
 	}
 	at, ok := file.(io.ReaderAt) // a file, of any size
 	if path := pathOf(at); path != "" && len(f.open) >= maxOpen {
-		return closedFile(path), file.Close()
+		return ClosedFile(path), file.Close()
 	}
 	f.open = append(f.open, file)
 	if !ok {
@@ -191,10 +191,12 @@ func (f *Files) blob(ctx context.Context, d task.Digest) (io.ReaderAt, error) {
 // maxOpen bounds the files that stay open, since input columns can name thousands.
 const maxOpen = 128
 
-// closedFile is the path of a file that is opened for each read.
-type closedFile string
+// ClosedFile is the path of a file that is opened for each read, because a task can have more inputs than a process can
+// keep open.
+type ClosedFile string
 
-func (path closedFile) ReadAt(b []byte, offset int64) (int, error) {
+// ReadAt implements io.ReaderAt.
+func (path ClosedFile) ReadAt(b []byte, offset int64) (int, error) {
 	file, err := os.Open(string(path))
 	if err != nil {
 		return 0, err

@@ -18,6 +18,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -75,7 +76,7 @@ func New(config Config) (_ *Machine, err error) {
 func (m *Machine) Submit(ctx context.Context, job *publisher.ChainFile) (id task.JobID, err error) {
 	plan, err := job.PlanWith(ctx, publisher.PlanOptions{
 		Python: PythonTools(m.logf), Try: TryTask(m.logf), Warn: m.logf,
-		Environments: publisher.EnvironmentTools{Check: CheckEnvironments, Say: m.logf},
+		Environments: software.EnvironmentTools{Check: CheckEnvironments, Say: m.logf},
 	})
 	if err := cmp.Or(ctx.Err(), err); err != nil {
 		return id, err

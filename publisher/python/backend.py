@@ -1,4 +1,4 @@
-"""Builds the wheel: the package, the `sheaf` program, and python.wasm. It needs only the standard library.
+"""Builds the wheel: the package and the `sheaf` program. It needs only the standard library.
 
 pip calls it as a build backend (PEP 517), and it compiles the program with Go. A release runs it with a program that is
 built already, and once more for the wheels of the extra "science". The same files give the same wheel.
@@ -77,18 +77,11 @@ def python_version(version: str) -> str:
     return f"{number}.dev0+{rest.replace('-', '.')}" if rest else number
 
 
-def write_wheel(
-    out: Path, program: Path, runtime: Path | None, platforms: str, version: str, *, released: bool = False
-) -> Path:
+def write_wheel(out: Path, program: Path, platforms: str, version: str, *, released: bool = False) -> Path:
     data, info = f"{NAME}-{version}.data", f"{NAME}-{version}.dist-info"
     command = f"{data}/scripts/sheaf" + (".exe" if platforms.startswith("win") else "")
     paths = {f"sheaf/{file.name}": file for file in [*sorted(HERE.glob("sheaf/*.py")), HERE / "sheaf/py.typed"]}
     paths[command] = program
-    if runtime:
-        paths[f"{data}/data/share/sheaf/python.wasm"] = runtime  # where the program looks for it
-        for name in ("python-licenses.txt", "llama.wasm"):
-            if runtime.with_name(name).exists():
-                paths[f"{data}/data/share/sheaf/{name}"] = runtime.with_name(name)
     paths[f"{info}/LICENSE"] = ROOT / "LICENSE"
 
     files = {name: path.read_bytes() for name, path in paths.items()}
@@ -106,7 +99,8 @@ def write_runtime_wheel(out: Path, runtimes: Path, stack: str, version: str) -> 
     if stack == "data":  # only one wheel may own a file
         installed, below = [*installed, notices], NAME
     files = {f"{stem}.data/data/share/sheaf/{name}": (runtimes / name).read_bytes() for name in installed}
-    for path in (ROOT / "LICENSE", runtimes / "python-licenses.txt", runtimes / notices):
+    files[f"{stem}.dist-info/python-licenses.txt"] = (ROOT / "internal/licenses/python.txt").read_bytes()
+    for path in (ROOT / "LICENSE", runtimes / notices):
         files[f"{stem}.dist-info/{path.name}"] = path.read_bytes()
     files[f"{stem}.dist-info/METADATA"] = f"""\
 Metadata-Version: 2.1
@@ -154,50 +148,17 @@ def tell(line: str) -> None:
         terminal.write(f"\r\x1b[K  {line}".encode())
 
 
-def build_runtime() -> Path | None:
-    """Runs the recipe, which keeps its result for later builds."""
-    if sys.platform != "linux":
-        return None
-    # The recipe downloads with pip, which must not inherit the isolation and the backend of this build.
-    ours = ("PYTHON", "PIP_BUILD", "PIP_REQUIRE_VIRTUALENV", "_PIP_", "PEP517_", "_PYPROJECT_HOOKS_")
-    env = {name: value for name, value in os.environ.items() if not name.startswith(ours)}
-    command = ["sh", str(ROOT / "deploy/python/build.sh")]
-    pipe = subprocess.PIPE
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, env=env) as recipe:
-        for line in recipe.stderr or ():
-            tell(line.decode(errors="replace"))
-        path, _ = recipe.communicate()
-    return Path(os.fsdecode(path.strip())) if recipe.returncode == 0 else None
-
-
-def find_runtime() -> Path | None:
-    """Returns python.wasm for the wheel. A wheel lacks it only on request, since local jobs would all fail."""
-    if os.environ.get("SHEAF_WITHOUT_PYTHON"):
-        return None
-    if named := os.environ.get("SHEAF_PYTHON"):
-        if not os.path.isfile(named):
-            sys.exit(f"SHEAF_PYTHON is {named}, which is no file; give the absolute path of python.wasm, or unset it")
-        return Path(named)
-    return build_runtime() or sys.exit(
-        "python.wasm, in which Sheaf runs Python, was not built; building it needs Debian 12. You can instead:\n"
-        "  - install a release's wheel,\n"
-        "  - set SHEAF_PYTHON to the absolute path of a release's python.wasm, or\n"
-        "  - set SHEAF_WITHOUT_PYTHON=1, so that sheaf gets the file from the first cluster that you use."
-    )
-
-
 def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
     if not shutil.which("go"):
         sys.exit("Building Sheaf from its source needs Go (https://go.dev/dl). Install that, or a release's wheel.")
     platform = "/".join(subprocess.check_output(["go", "env", "GOOS", "GOARCH"], text=True).split())
     tag = PLATFORMS.get(platform) or re.sub(r"\W", "_", sysconfig.get_platform())
-    runtime = find_runtime()
     tell("Compiling sheaf, which takes a few minutes the first time.\n")
     with tempfile.TemporaryDirectory() as folder:
         program = Path(folder, "sheaf")
         build = ["go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", str(program), "./cmd/sheaf"]
         subprocess.run(build, cwd=ROOT, env={**os.environ, "CGO_ENABLED": "0"}, check=True)
-        return write_wheel(Path(wheel_directory), program, runtime, tag, python_version(source_version())).name
+        return write_wheel(Path(wheel_directory), program, tag, python_version(source_version())).name
 
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
@@ -217,7 +178,6 @@ def main() -> None:
     content = parser.add_mutually_exclusive_group(required=True)
     content.add_argument("--program", type=Path, help="the program sheaf")
     content.add_argument("--science", type=Path, help="the folder of the large runtimes and their licenses")
-    parser.add_argument("--runtime", type=Path, help="python.wasm")
     parser.add_argument("--platform", choices=PLATFORMS, help="what the program was built for")
     parser.add_argument("--glibc", help="the version that the program needs, unless it is static")
     parser.add_argument("--version", default=source_version())
@@ -233,7 +193,7 @@ def main() -> None:
     tag = PLATFORMS[args.platform]
     if args.glibc:
         tag = tag.partition(".")[0].replace("2014", "_" + args.glibc.replace(".", "_"))
-    print(write_wheel(args.out, args.program, args.runtime, tag, version, released=True))
+    print(write_wheel(args.out, args.program, tag, version, released=True))
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ set -euo pipefail
 
 backend=$(dirname "$0")/backend.py work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-python3 "$backend" --program "$1" --runtime "$SHEAF_PYTHON" --platform "linux/$(go env GOARCH)" --version 0.0.1 --out "$work"
+python3 "$backend" --program "$1" --platform "linux/$(go env GOARCH)" --version 0.0.1 --out "$work"
 python3 "$backend" --science "$(dirname "$SHEAF_PYTHON")" --version 0.0.1 --out "$work"
 
 cd "$work"

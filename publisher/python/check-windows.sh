@@ -9,7 +9,6 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 tests=$root/publisher/python/tests
 program=$(realpath "$1")
-runtime=$(realpath "${SHEAF_PYTHON:-$("$root/deploy/python/build.sh")}")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 unset SHEAF_PYTHON SHEAF_PROGRAM SHEAF_SERVER PYTHONPATH # what is installed must find its own
@@ -23,6 +22,6 @@ micromamba create --quiet --yes --no-pyc --prefix "$work/python" --platform win-
 python3 -m venv tools
 tools/bin/pip install --no-compile --target python/Lib/site-packages --platform win_amd64 --python-version 3.12 --only-binary :all: \
   --constraint "$tests/requirements.txt" pip pytest colorama tzdata numpy pandas joblib mpmath
-python3 "$root/publisher/python/backend.py" --program "$program" --runtime "$runtime" --platform windows/amd64 --version 0.0.1 --out .
+python3 "$root/publisher/python/backend.py" --program "$program" --platform windows/amd64 --version 0.0.1 --out .
 PIP_CERT='' python -m pip install --no-index --no-warn-script-location sheafgrid-*.whl
 python -B -m pytest -q -p no:cacheprovider "Z:$tests/test_local.py"

@@ -22,7 +22,7 @@ const (
 )
 
 // record is what this machine knows about a job's samples. It is saved before a draw meets any results, so that
-// restarting a command gives the liars no second chance. See docs/reference/formats.md.
+// restarting a command gives the liars no second chance. See docs/build/layouts.md.
 type record struct {
 	Format int                    `json:"format"`
 	Spec   task.Digest            `json:"spec,omitzero"`

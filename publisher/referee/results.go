@@ -110,7 +110,7 @@ func (r *Referee) readRange(ctx context.Context, id task.JobID, level uint8, fro
 ) (err error) {
 	for err == nil && from < to {
 		var page protocol.ResultPage
-		page, err = r.page(ctx, id, level, protocol.ResultsQuery{From: from, Limit: int(min(protocol.MaxPage, to-from)), Brief: !files, Inline: files})
+		page, err = r.account.ResultPage(ctx, id, level, protocol.ResultsQuery{From: from, Limit: int(min(protocol.MaxPage, to-from)), Brief: !files, Inline: files})
 		for k := 0; k < len(page.Results) && err == nil; k++ {
 			v := page.Results[k]
 			got := r.resultOf(id, level, v)
@@ -127,18 +127,9 @@ func (r *Referee) readRange(ctx context.Context, id task.JobID, level uint8, fro
 	return err
 }
 
-func (r *Referee) page(ctx context.Context, id task.JobID, level uint8, q protocol.ResultsQuery) (protocol.ResultPage, error) {
-	q.Accepted = true
-	return account.Get[protocol.ResultPage](ctx, r.account, q.Path(id, level))
-}
-
 func (r *Referee) resultOf(id task.JobID, level uint8, v protocol.ResultView) result {
 	open := func(ctx context.Context, file int) (io.ReadCloser, error) {
-		inline := map[string][]byte{task.OutputStdout: v.Stdout, task.OutputStderr: v.Stderr}[v.Files[file].Name]
-		if inline != nil {
-			return fromMemory(inline)(ctx)
-		}
-		return r.account.Open(ctx, protocol.AcceptedOutputPath(id, level, v.Index, file), 0, r.account.Key)
+		return r.account.OpenOutput(ctx, id, level, v, file)
 	}
 	return result{Outcome: protocol.Outcome{Exit: v.Exit, Output: v.Output}, Files: v.Files, open: open, work: v.Work, voted: v.Wrong > 0}
 }
@@ -147,7 +138,7 @@ func (r *Referee) correction(ctx context.Context, e protocol.ErratumView, files 
 	if !files {
 		return result{Outcome: e.Now}, nil
 	}
-	page, err := r.page(ctx, e.By.Job, 0, protocol.ResultsQuery{From: e.By.Task, Limit: 1, Inline: true})
+	page, err := r.account.ResultPage(ctx, e.By.Job, 0, protocol.ResultsQuery{From: e.By.Task, Limit: 1, Inline: true})
 	if len(page.Results) != 1 {
 		return result{}, errors.Join(err, errIncomplete)
 	}

@@ -364,7 +364,7 @@ func inBackground(ctx context.Context, fn func(context.Context)) (stop func()) {
 // Follow is the referee of a running job until the returned function is called. A job under older rules has no referee.
 func (r *Referee) Follow(ctx context.Context, v protocol.JobView) (stop func()) {
 	return inBackground(ctx, func(ctx context.Context) {
-		sampled := v.Sample != nil || v.Chain != nil && r.account.Remote.Contact().View.Samples
+		sampled := v.Sample != nil || v.Chain != nil
 		for again := sampled; again; again = v.Chain != nil && r.awaitNextStep(ctx, v.Job) {
 			if err := r.Serve(ctx, protocol.Scope{Job: v.Job}); ctx.Err() == nil {
 				r.Say("This machine cannot be the referee of job %s: %v.", v.Job, err)

@@ -43,7 +43,7 @@ type Stream struct {
 	work, spent float64            // of the volunteers, and expected of the sample
 }
 
-// entry is a line of the ledger; see docs/reference/formats.md.
+// entry is a line of the ledger; see docs/build/layouts.md.
 type entry struct {
 	Format    int                `json:"format"`
 	Job       task.JobID         `json:"job"`

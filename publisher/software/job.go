@@ -1,6 +1,7 @@
 package software
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -48,7 +48,7 @@ type Job struct {
 	Models       []string
 	Packages     []string
 	Runtime      string
-	Python       cpython.Tools
+	Python       PythonTools
 	Requirements Requirements
 	Environments EnvironmentTools
 
@@ -85,15 +85,16 @@ func (p Program) Root() string {
 // Input is a local file that tasks find at /in/Path.
 type Input struct{ Path, File string }
 
-// Requirements has the fields of publisher.Requirements.
+// Requirements describes the software that a job needs. The zero value means that the job names none.
 type Requirements struct {
-	File            string
-	Packages        []string
-	Lock            []byte
-	Python          string
-	Prefer          []string
-	Native, Upgrade bool
-	Publish         []string
+	File     string   // a requirements.txt, pyproject.toml, environment.yml, lock, or script with a PEP 723 header
+	Packages []string // more packages, as pip takes them; for an R script, as conda does
+	Lock     []byte   // the lock of an earlier job, instead of File
+	Python   string   // a minor version, such as 3.12; implies Native
+	Prefer   []string // NAME==VERSION, used if the package is needed and the requirements allow that version
+	Native   bool     // use an environment even if the WebAssembly runtime would do
+	Upgrade  bool     // resolve again, instead of keeping the versions of the last run
+	Publish  []string // the private packages that may be uploaded
 }
 
 // Given reports whether the job asks for particular software.
@@ -101,11 +102,27 @@ func (r Requirements) Given() bool {
 	return r.File != "" || r.Packages != nil || r.Lock != nil || r.Python != "" || r.Native
 }
 
-// EnvironmentTools has the fields of publisher.EnvironmentTools.
+// With returns r combined with other, which takes precedence. A file in other replaces r's file and packages.
+func (r Requirements) With(other Requirements) Requirements {
+	if other.File != "" || other.Lock != nil {
+		r.File = other.File
+		r.Lock = other.Lock
+		r.Packages = nil
+	}
+	r.Packages = append(slices.Clip(r.Packages), other.Packages...)
+	r.Prefer = slices.Concat(r.Prefer, other.Prefer)
+	r.Publish = slices.Concat(r.Publish, other.Publish)
+	r.Python = cmp.Or(other.Python, r.Python)
+	r.Native = r.Native || other.Native
+	r.Upgrade = r.Upgrade || other.Upgrade
+	return r
+}
+
+// EnvironmentTools connects the building of an environment to its caller. Any field may be nil.
 type EnvironmentTools struct {
-	Check    func(context.Context) error
-	Progress func(step string, done, total int)
-	Say      func(format string, args ...any)
+	Check    func(context.Context) error        // is called first; an error prevents the build
+	Progress func(step string, done, total int) // total is 0 for a step that cannot be counted
+	Say      func(format string, args ...any)   // is told where the job runs
 }
 
 // Reporter ties messages to the keys and lines of a job file.
@@ -149,7 +166,7 @@ func (j *Job) RuntimeScripts() []string {
 	if j.Environment == nil {
 		names = append(j.OwnScripts(), names...)
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return !cpython.IsScript(name) })
+	return slices.DeleteFunc(names, func(name string) bool { return !IsScript(name) })
 }
 
 // Interpreter returns the command that runs a script in an environment, or "" if the file is not a script.
@@ -170,7 +187,7 @@ func ScriptCommand(args []string, native bool) (words int, module string) {
 		return 2, ""
 	case native && len(args) > 2 && args[0] == "python" && args[1] == "-m":
 		return 3, args[2]
-	case !native && len(args) > 0 && strings.HasPrefix(args[0], "/in/") && cpython.IsScript(args[0]):
+	case !native && len(args) > 0 && strings.HasPrefix(args[0], "/in/") && IsScript(args[0]):
 		return 1, ""
 	case !native && len(args) > 1 && args[0] == "-c" && strings.HasPrefix(args[1], RunModule):
 		return 2, strings.Trim(args[1][len(RunModule):], `")`)

@@ -1,7 +1,7 @@
 // Package software declares what the publisher's planner asks of the add-ons for scripts, environments and images.
 //
 // The planner describes a job as a Job, and gets plain data back: a Bundle for each script, an Environment, or an Image.
-// The add-ons cannot use the types of package publisher, because it imports them. This package is not a released API.
+// The add-ons cannot use the types of package publisher, because it imports them.
 package software
 
 import (
@@ -9,7 +9,6 @@ import (
 	"io"
 	"slices"
 
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -25,7 +24,11 @@ type Scripts interface {
 	// that planning the job for the WebAssembly runtime would give.
 	BuildEnvironment(ctx context.Context, tryWebAssembly func(context.Context) error) (*Environment, error)
 	// ChooseStack selects the WebAssembly runtime that all of the job's RuntimeScripts share.
-	ChooseStack(ctx context.Context) (cpython.Stack, error)
+	ChooseStack(ctx context.Context) (Stack, error)
+	// RuntimePath finds or downloads the runtime of the job's stack.
+	RuntimePath(ctx context.Context) (string, error)
+	// InPackage reports whether a file belongs to a package that the job names by its path.
+	InPackage(file string) bool
 	// Bundle checks a program against a WebAssembly runtime, or against the job's environment if runtime is nil.
 	Bundle(ctx context.Context, p Program, runtime []byte) (Bundle, error)
 
@@ -34,7 +37,8 @@ type Scripts interface {
 	// Literals returns the strings in the script.
 	Literals(ctx context.Context) []string
 	// OutputDirs returns the directories that tasks start with. It ignores the local ones for which skip is true.
-	OutputDirs(ctx context.Context, inputs []string, skip func(dir string) bool) (dirs, warnings []string)
+	// The error says that the script would miss its data; the other results are valid nevertheless.
+	OutputDirs(ctx context.Context, inputs []string, skip func(dir string) bool) (dirs, warnings []string, err error)
 	// TaskEnv returns the variables that tasks start with.
 	TaskEnv(ctx context.Context, inputs []string) []string
 	// SetupWarnings reports what the script would find locally, but not in the tasks of spec.
@@ -51,9 +55,9 @@ type Scripts interface {
 
 // Bundle is what tasks need in order to run a script. It is zero for any other program.
 type Bundle struct {
-	Command  []string      // goes before the program's arguments
-	Files    cpython.Files // the script, its modules and its packages, except those that are inputs already
-	Sources  []string      // the local paths of the script and its modules
+	Command  []string          // goes before the program's arguments
+	Files    map[string][]byte // the script, its modules and its packages, except those that are inputs already
+	Sources  []string          // the local paths of the script and its modules
 	Warnings []string
 }
 
@@ -114,5 +118,8 @@ func (m *Models) Has(name string) bool {
 	return slices.ContainsFunc(m.Pinned, func(p Package) bool { return p.Name == name })
 }
 
-// Package has the fields of publisher.Package.
-type Package struct{ Name, Version, Private string }
+// Package is a package in an Environment, or a model.
+type Package struct {
+	Name, Version string
+	Private       string // the private index or local path that it comes from, or ""
+}

@@ -21,7 +21,7 @@ type Round struct {
 // Rounds is the table of a chain: a row for each round, with what it printed. It names steps where there are several,
 // and has the column marked where a round is.
 func (r Reader) Rounds(rounds []Round) Table {
-	t := Table{Rows: make([]Row, len(rounds))}
+	t := Table{Rows: make([]Row, len(rounds)), Rounds: true}
 	for i, round := range rounds {
 		row := &t.Rows[i]
 		*row = Row{Index: uint64(i), Job: round.Job, Parameters: Fields{{Name: "round", Text: strconv.Itoa(int(round.Number))}}}

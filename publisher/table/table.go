@@ -16,11 +16,6 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Version is the first version of the CSV format.
-//
-// Deprecated: Use CSVVersion for the version that this package writes.
-const Version = 1
-
 // CSVVersion returns a number that rises when the same outputs give a different CSV than in the last release, so that
 // older results directories still verify.
 func CSVVersion() int { return 2 }
@@ -118,6 +113,7 @@ func (r Row) MarshalJSON() ([]byte, error) {
 // Table is the tasks of a job, or of a Sweep, in order.
 type Table struct {
 	Rows      []Row
+	Rounds    bool         // the rows are the rounds of a chain, not tasks
 	Forgotten []task.JobID // the jobs of the sweep whose results were deleted
 	Caveat    string       // a further warning, such as that results differed between CPU classes
 
@@ -182,7 +178,7 @@ func (t Table) Notes() (notes []string) {
 	}
 	if skipped > 0 {
 		notes = append(notes, fmt.Sprintf("%d of the tasks printed lines that are not in the table. "+
-			"With sheaf job table, use --lines for one row per result line, --pattern to extract values, or --stdout to keep everything.", skipped))
+			"With sheaf job run or sheaf job table, use --lines for one row per result line, --pattern to extract values, or --stdout to keep everything.", skipped))
 	}
 	parameters, printed := t.Names()
 	if len(printed) > maxColumns {

@@ -78,15 +78,15 @@ type Policy struct {
 	Notice uint16 `json:"notice_days" msgpack:"d"`
 	Prices Prices `json:"prices" msgpack:"p"`
 	// Keep is how many days after its end a job is forgotten at the latest; 0: results are kept for good.
-	Keep uint16 `json:"keep_days,omitempty" msgpack:"k,omitempty" since:"2"`
+	Keep uint16 `json:"keep_days,omitempty" msgpack:"k,omitempty"`
 	// Private is how many days after its submission a private job becomes public at the latest; 0 means never.
 	Private uint16 `json:"private_days,omitempty" msgpack:"P,omitempty" since:"4"`
 	// BoincOff keeps BOINC's clients out, also where coordinators run with --boinc.
-	BoincOff bool `json:"boinc_off,omitempty" msgpack:"o,omitempty" since:"2"`
+	BoincOff bool `json:"boinc_off,omitempty" msgpack:"o,omitempty"`
 	// BoincTerms is what the operator adds to the terms of use that BOINC's volunteers accept.
-	BoincTerms string `json:"boinc_terms,omitempty" msgpack:"t,omitempty" since:"2"`
+	BoincTerms string `json:"boinc_terms,omitempty" msgpack:"t,omitempty"`
 	// BoincInvitation is the digest of the code without which nobody makes a BOINC account; "": none is needed.
-	BoincInvitation string `json:"boinc_invitation,omitempty" msgpack:"i,omitempty" since:"2"`
+	BoincInvitation string `json:"boinc_invitation,omitempty" msgpack:"i,omitempty"`
 }
 
 // Floors are parts of the fleet, in ‰, by class.

@@ -1,5 +1,5 @@
 // Package indexing builds and checks the indexes of large inputs, which say where each task's lines are and list the
-// digests of a file's pieces. Publishers build them and coordinators check them. It is not an API; see package publisher.
+// digests of a file's pieces. Publishers build them and coordinators check them.
 package indexing
 
 import (
@@ -23,14 +23,24 @@ const MaxLineRange = 64 << 20
 // ErrLines is wrapped by the error about a file that cannot be split by lines.
 var ErrLines = errors.New("file cannot be split by lines")
 
-// Lines is the index of a file's lines. It converts to publisher.LineIndex, which describes the fields.
+// Lines is a file cut into groups of PerTask lines, one a task. Pages, which are blobs, say where they are.
 type Lines struct {
-	Blob    task.Digest
-	Size    int64
+	Blob    task.Digest // of the whole file
+	Size    int64       // bytes of the whole file
 	PerTask uint32
-	Lines   uint64
+	Lines   uint64 // of the whole file; a last one without a newline counts
 	Tasks   uint64
 	Pages   []task.Digest
+}
+
+// List is the blob that lists the pages. Its digest names the index.
+func (x *Lines) List() []byte { return task.EncodeIndex(x.Pages) }
+
+// Split is the index as a job's specification names it; path is where tasks find their lines under /in.
+func (x *Lines) Split(path string) task.Split {
+	return task.Split{Kind: task.SplitLines, Lines: task.Lines{
+		Path: path, Blob: x.Blob, Size: x.Size, PerTask: x.PerTask, Tasks: x.Tasks, Index: task.Sum(x.List()),
+	}}
 }
 
 // Index reads a whole file, and returns its index.
@@ -173,7 +183,7 @@ func (x *Indexer) Finish() error {
 // EntrySize is the bytes of one group in a page: offset, length, digest.
 const EntrySize = 8 + 8 + len(task.Digest{})
 
-// CheckLines reads a whole file, and checks that a job has the right index for it. See publisher.CheckLineIndex.
+// CheckLines reads a whole file, and checks that a job has the right index for it.
 func CheckLines(ctx context.Context, lines *task.Lines, file io.Reader, pages func(n uint64) ([]byte, error)) error {
 	if lines.PerTask == 0 || lines.Tasks == 0 || lines.Tasks > task.MaxLineTasks || lines.Size <= 0 || lines.Size > task.MaxInputSize {
 		return fmt.Errorf("%w: impossible values: %d lines per task, %d tasks, %d bytes", task.ErrBadIndex, lines.PerTask, lines.Tasks, lines.Size)

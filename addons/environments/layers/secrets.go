@@ -113,7 +113,7 @@ func (b *builder) checkSecrets(ctx context.Context, m *member) error {
 		s := &scanner{secrets: m.secrets}
 		_, err := io.Copy(s, io.MultiReader(strings.NewReader(h.Name+"\n"+h.Linkname+"\n"), content))
 		if s.found != "" {
-			return fmt.Errorf("the file %s of the package %s contains %s, and anyone can download a job's packages; remove that text from the file",
+			return fmt.Errorf("the file %s of the package %s contains %s, and volunteers can read a job's packages; remove that text from the file",
 				strings.TrimPrefix(h.Name, m.recipe.Site+"/"), m.Name, s.found)
 		}
 		return err

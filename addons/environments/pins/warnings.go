@@ -7,6 +7,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // A task cannot report that a pin has changed its answer: it may never finish, and what it writes must not depend on real
@@ -57,7 +58,7 @@ var hazards = []struct {
 // variables.
 func Warnings(script *cpython.Script, env []string) (warnings []string) {
 	places := script.Hazards
-	if !cpython.IsScript(script.Name) {
+	if !software.IsScript(script.Name) {
 		places = clockUses(script.Name, string(script.Files[script.Name]))
 	}
 	for _, h := range hazards {

@@ -12,7 +12,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -113,7 +112,7 @@ func (f *Report) AdviseOnProgram(file *publisher.JobFile) {
 	if f.Plan.Environment != nil {
 		return
 	}
-	if cpython.IsScript(file.Program) {
+	if software.IsScript(file.Program) {
 		f.adviseOnScript(file)
 		return
 	}

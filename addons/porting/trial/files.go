@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -57,7 +58,7 @@ func (in *Inputs) addAll(root *os.Root, dir string) error {
 		if len(in.Files) == sandbox.MaxInputs {
 			return fmt.Errorf("%s has more than the limit of %s files; pack them into a zip file", dir, quantity.Grouped(sandbox.MaxInputs))
 		}
-		in.Files = append(in.Files, sandbox.InputFile{Path: path, Size: info.Size(), Content: closedFile(filepath.Join(dir, path))})
+		in.Files = append(in.Files, sandbox.InputFile{Path: path, Size: info.Size(), Content: local.ClosedFile(filepath.Join(dir, path))})
 		return nil
 	})
 }
@@ -86,20 +87,8 @@ func (in *Inputs) setStdin(dir, path string) error {
 		return publisher.CodeUsage.Errorf("--stdin %s: %s contains a different file with the same name; rename one of them", path, dir)
 	}
 	in.Stdin = info.Name()
-	in.Files = append(in.Files, sandbox.InputFile{Path: in.Stdin, Size: info.Size(), Content: closedFile(path)})
+	in.Files = append(in.Files, sandbox.InputFile{Path: in.Stdin, Size: info.Size(), Content: local.ClosedFile(path)})
 	return nil
-}
-
-// closedFile is opened for each read, because a task can have more inputs than a process can keep open.
-type closedFile string
-
-func (path closedFile) ReadAt(b []byte, offset int64) (int, error) {
-	file, err := os.Open(string(path))
-	if err != nil {
-		return 0, err
-	}
-	defer file.Close()
-	return file.ReadAt(b, offset)
 }
 
 // SumInputs returns one digest of the contents of all inputs, which ties a checkpoint to them.

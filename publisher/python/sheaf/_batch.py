@@ -1,4 +1,4 @@
-"""The rows and output of a packed task (see docs/reference/formats.md). This module runs in the sandbox."""
+"""The rows and output of a packed task (see docs/build/layouts.md). This module runs in the sandbox."""
 
 from __future__ import annotations
 

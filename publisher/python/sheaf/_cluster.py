@@ -382,7 +382,7 @@ class Cluster(Executor):
             return seed
         if not self._options.keys() & {"seed", "out"}:
             number = next(_job_numbers)  # predictable, so that a job without random numbers keeps its result root
-            return int.from_bytes(os.urandom(8), "big") if job.luggage.may_draw else number
+            return int.from_bytes(os.urandom(8), "big") if job.luggage.may_draw() else number
         if batch and type(seed) is int and 0 <= seed < 2**64:
             return seed ^ (next(self._batch_numbers) << 32)  # far from the seed that the user will try next
         return seed

@@ -35,7 +35,7 @@ class Luggage(Inventory):
         super().__init__(Modules(environment or provider, stack))
         self.environment = environment
         self.needs_native = False  # to read the results of a native job
-        self.may_draw = False  # random numbers
+        self._names_randomness = False
         self.budgets: list[str] = []  # the functions that run for a given time
         self._prepared: set[str] | None = None  # the packages with which the environment was last checked
         self.contents: dict[str, Any] = {}
@@ -48,6 +48,13 @@ class Luggage(Inventory):
         self._warned: set[str] = set()
         self._last: tuple[Witness, str] | None = None  # the function that was packed last, and its text
 
+    def may_draw(self) -> bool:
+        """Reports whether calls may use random numbers. Only numpy and most standard modules do so in plain sight."""
+        modules = self.modules
+        libraries = modules.installed | modules.mentioned | modules.reimported | modules.elsewhere()
+        standard = modules.imported & {"random", "statistics", "tempfile", "uuid"}
+        return self._names_randomness or bool(libraries - {"numpy", "sheaf"} or standard or modules.files)
+
     def add_function(self, function: Callable[..., Any]) -> str:
         """Packs a function. Values added after it refer to its objects, so that `x is DEFAULT` holds in a task."""
         witness = Witness(function, self.modules)
@@ -55,6 +62,11 @@ class Luggage(Inventory):
             return self._last[1]
         self._function_memo, self._last = {}, None
         pickler = self._pack(name_of(function), function, is_function=True)
+        if generator := pickler.review.repeating_generator():
+            raise refusal(
+                f"each call would get a copy of the random generator in {generator}, and so draw the same numbers; "
+                + _randomness.REMEDY
+            )
         self._report(pickler.review, uses=2)  # even a single call fails to advance the generator here
         self._function_at, self._function_memo = self._store(pickler), pickler.objects()
         self._last = witness, f"<{name_of(function)} at {self._function_at}>"
@@ -206,7 +218,7 @@ class Luggage(Inventory):
         self._warn(review.warnings())
         self.contents.update(review.values)
         self.names |= review.names
-        self.may_draw |= review.may_draw()
+        self._names_randomness |= review.names_randomness()
         self.budgets += review.budgets
         if self.environment and self._needs(self.environment):
             self._prepare(self.environment)  # now, because submit() starts its job in another thread

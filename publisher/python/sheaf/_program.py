@@ -74,10 +74,10 @@ def _launch() -> tuple[str, dict[str, str]]:
     if os.environ.get("SHEAF_PROGRAM"):
         return os.environ["SHEAF_PROGRAM"], variables
     program = _installed() or shutil.which("sheaf") or "sheaf"
-    runtime = os.path.join(os.path.dirname(program), "..", "share", "sheaf", "python.wasm")
-    if _system_copy(program) and os.path.isfile(runtime):  # the large runtimes are beside it
-        variables.setdefault("SHEAF_PYTHON", runtime)
-    return _system_copy(program) or program, variables
+    copy = _system_copy(program)
+    if copy:  # it looks for the large runtimes beside the first sheaf on PATH
+        variables["PATH"] = os.pathsep.join([os.path.dirname(program), *os.get_exec_path()])
+    return copy or program, variables
 
 
 def _save_imports() -> str:

@@ -32,6 +32,12 @@ def state_of(value: Any) -> int | None:
     return None
 
 
+def is_generator(value: Any) -> bool:
+    """Reports whether a value is a generator, or one of its methods."""
+    owner = value.__self__ if isinstance(value, (MethodType, BuiltinFunctionType)) else value
+    return type(owner).__module__.startswith("numpy.random") or state_of(owner) is not None
+
+
 def unseeded(generator: Any, name: str, files: Iterable[str]) -> bool:
     """Reports whether a generator was evidently created without a seed. Only numpy's new generators remember that."""
     if type(generator).__module__.partition(".")[0] not in ("random", "numpy"):

@@ -12,6 +12,9 @@ from ._reads import Reads
 
 RANDOM = {"random", "Random", "SystemRandom", "default_rng", "RandomState", "rvs", "urandom", "uuid4", "secrets"}
 
+# Code that uses one of these decides for itself where its generator starts.
+RESTARTS = {"seed", "manual_seed", "setstate", "set_state", "bit_generator", "deepcopy"}
+
 
 class Review:
     def __init__(self, environment: _secrets.Environment) -> None:
@@ -60,13 +63,20 @@ class Review:
 
     def _secret(self, name: str) -> None:
         self.notes.append(
-            f"{name} looks like a secret, and anyone can read a job on a cluster; "
+            f"{name} looks like a secret, and volunteers can read their tasks; "
             "keep it out of the function and its parameters"
         )
 
-    def may_draw(self) -> bool:
+    def names_randomness(self) -> bool:
         """Reports whether the code seems to use random numbers, with or without a seed of its own."""
         return bool(self.has_generator or self.draws or self.names & RANDOM)
+
+    def repeating_generator(self) -> str | None:
+        """Returns the name of a variable of the code that is a copied generator. A fitted model may merely hold one."""
+        if self.names & RESTARTS:
+            return None
+        used = (name for name in self.generators.values() if _randomness.is_generator(self.values.get(name)))
+        return next(used, None)
 
     def warnings(self) -> list[str]:
         return self.notes + [

@@ -1,4 +1,4 @@
-"""Recognizes passwords, keys and copies of the environment, since anyone can read a job."""
+"""Recognizes passwords, keys and copies of the environment, since volunteers can read their tasks."""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ from typing import Any
 
 from . import _borrowed, _instances, _libraries, _randomness, _rebuild, _relations, _sets, _source, _stack
 from ._attributes import Attributes
-from ._budgets import has_budget
+from ._budgets import has_budget, uses_date
 from ._classes import ATOMS, CACHED, METHODS, Classes, written
 from ._compiled import Compiled
 from ._errors import CannotTravel, refusal
@@ -264,7 +264,12 @@ class Pickler(pickle.Pickler):
         else:
             self.review.files.add(f.__code__.co_filename)
             self.review.code(f.__name__, reads)
-            if source and has_budget(source.text):
+            if source and uses_date(source.text):
+                raise CannotTravel(
+                    "it computes with today's date, but a task's clock starts in the year 2000; "
+                    "replace the date with a parameter"
+                )
+            if source and has_budget(source.text, f.__globals__):
                 self.review.budgets.append(f.__name__)
             self.review.source(f.__name__, source.text if source else "\n".join(sorted(reads.strings)))
 

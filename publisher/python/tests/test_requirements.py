@@ -138,6 +138,6 @@ def test_only_a_librarys_model_is_a_single_value():
     assert _parameters.axis("x", Sampler([1, 2]), for_function=True) == [1, 2]
 
 
-def test_passing_the_global_generator_is_reported():
-    with pytest.warns(sheaf.TravelWarning, match="random generator"):
+def test_passing_the_global_generator_is_refused():
+    with pytest.raises(sheaf.CannotTravel, match="random generator"):
         _job.Job(lambda x, rng=np.random.mtrand._rand: rng.rand(), "x", None, grid=True)

@@ -5,6 +5,7 @@ import dataclasses
 import decimal
 import errno
 import json
+import math
 import os
 import random
 import subprocess
@@ -16,6 +17,7 @@ import pytest
 
 import sheaf
 from sheaf import _values
+from sheaf._luggage import Luggage
 
 pytestmark = pytest.mark.filterwarnings("error::sheaf.TravelWarning")
 
@@ -71,8 +73,8 @@ def test_modules_that_tasks_import_first(project):
         ("def f(secret='ab' * 9): pass", "secret looks"),
         ("import os\nf = lambda: os.environ.get('PATH')", "reads the environment variable PATH"),
         ("f = lambda name: globals().get(name)", "looks up variables with globals"),
-        ("import random\nrng = random.Random(1)\nf = lambda: rng.random()", "copies of the random generator in rng"),
-        ("import numpy\nrng = numpy.random.default_rng(1)\nf = lambda: rng.random()", "copies of the random"),
+        ("import random\nrng = random.Random(1)\nf = lambda n: rng.seed(n)", "copies of the random generator in rng"),
+        ("import random\nmodel = [2, random.Random(1)]\nf = lambda: model[0].power", "copies of the random"),
         ("import random\nrandom.seed(1)\nf = lambda: random.random()", "called outside the function"),
         ("import numpy as np\nnp.random.seed(1)\nf = lambda: np.random.rand()", "called outside the function"),
     ],
@@ -81,6 +83,19 @@ def test_warnings(project, text, told):
     with pytest.warns(sheaf.TravelWarning, match=told) as heard:
         sheaf.what_travels(project.load("script", text).f)
     assert [warning.filename for warning in heard] == [__file__]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "rng = random.Random(1)\nf = lambda: rng.random()",
+        "rng = np.random.default_rng(1)\nf = lambda fit: fit(random_state=rng)",
+        "rng = np.random.RandomState(1).rand\nf = lambda: rng()",
+    ],
+)
+def test_a_seeded_generator_outside_the_function_is_refused(project, text):
+    with pytest.raises(sheaf.CannotTravel, match="generator in rng, and so draw the same numbers"):
+        sheaf.what_travels(project.load("script", "import random, numpy as np\n" + text).f)
 
 
 def test_the_environment_is_refused(native_cluster, monkeypatch):
@@ -120,8 +135,14 @@ def test_jobs_draw_new_numbers_unless_seeded():
 
 
 def test_a_repeated_program_draws_new_numbers():
-    program = "import random, sheaf; print(sheaf.local().submit(random.random).result())"
+    program = "import sheaf, statistics; print(sheaf.local().submit(statistics.NormalDist().samples, 1).result())"
     assert len({subprocess.check_output([sys.executable, "-c", program], timeout=600) for _ in range(2)}) == 2
+
+
+def test_plain_arithmetic_draws_no_numbers():
+    luggage = Luggage()
+    luggage.add_function(lambda x: math.sqrt(x) + np.sum(x))
+    assert not luggage.may_draw()
 
 
 def test_settings_of_libraries(native_cluster):
@@ -210,15 +231,15 @@ def test_submit_in_a_loop_sees_each_change(native_cluster, project):
     assert [future.result() for future in futures] == want
 
 
-def test_a_generator_seeded_from_a_hash_is_copied(native_cluster, project):
+def test_a_generator_seeded_from_a_hash_counts_as_seeded(project):
     text = """
         import hashlib, numpy as np
         rng = np.random.default_rng(int(hashlib.md5(b'run1').hexdigest(), 16))
         def unrelated(): rng = np.random.default_rng()
         def f(n): return rng.random()"""
     f = project.load("script", text).f
-    with pytest.warns(sheaf.TravelWarning, match="copies"):
-        assert native_cluster.map(f, n=0).results() == [f(0)]
+    with pytest.raises(sheaf.CannotTravel, match="same numbers"):
+        sheaf.what_travels(f)
 
 
 def test_only_a_seed_that_is_reached_is_reported(project):

@@ -36,7 +36,7 @@ def imports(job, file="own-modules/_sheaf_wanted.py"):
 
 def test_the_libraries_are_those_of_the_runtimes():
     source = (Path(__file__).parents[3] / "addons/cpython/stack.go").read_text()
-    rows = re.findall(r'\{"(\w+)", "([\d.]+)", (?:Data|Science), \[\]string\{(.*?)\}', source)
+    rows = re.findall(r'\{"(\w+)", "([\d.]+)", software\.(?:Data|Science), \[\]string\{(.*?)\}', source)
     want = {top: (name.replace("_", "-"), version) for name, version, tops in rows for top in re.findall(r"\w+", tops)}
     assert want == _stack.LIBRARIES
 
@@ -152,3 +152,17 @@ def test_numba(capsys, monkeypatch):
     with pytest.raises(sheaf.CannotTravel, match=re.escape('requirements=["numba"]')):
         sheaf.what_travels(f, numba.guvectorize("()->()")(lambda a, out: None))
     assert capsys.readouterr().err.count("much faster") == 1
+
+
+def test_numba_function_that_is_decorated_before_its_variables_arrive(project):
+    pytest.importorskip("numba")
+    text = """
+        import numba, numpy as np
+
+        @numba.njit("i8(i8)")
+        def draw(n):
+            np.random.seed(1)
+            return draw(n - 1) if n else np.random.negative_binomial(30, 0.4)
+    """
+    draw = project.load("recursive", text).draw
+    assert sheaf.local().map(lambda n: draw(n), n=2).results() == [draw(2)]

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 
 import sheaf
+from sheaf._budgets import has_budget, uses_date
 
 pytestmark = pytest.mark.filterwarnings("error::sheaf.TravelWarning")
 
@@ -175,6 +176,31 @@ def test_each_packed_call_shows_its_own_warnings():
     assert all("divide by zero" in row.exception().traceback for row in table.rows())
 
 
+def test_todays_date_is_refused():
+    def age(born):
+        import datetime
+
+        return datetime.date.today().year - born
+
+    with pytest.raises(sheaf.CannotTravel, match="computes with today's date"):
+        sheaf.local().map(age, born=[1990])
+
+
+@pytest.mark.parametrize(
+    ("source", "is_dated"),
+    [
+        ("late = date.today() > deadline", True),
+        ("today = today or dt.date.today()\nage = today.year - born", True),
+        ("since = datetime.now() - timedelta(days=30)", True),
+        ("def sim(days=365):\n began = datetime.now()\n print(cfg.days, datetime.now() - began)", False),
+        ("print(datetime.now(), df.date.dt.year)", False),
+        ("# was date.today().year\nyear = asof.year", False),
+    ],
+)
+def test_uses_of_the_date(source, is_dated):
+    assert uses_date(source) == is_dated
+
+
 def test_time_budgets_are_refused():
     def search(seconds):
         began, tried = time.time(), 0
@@ -184,6 +210,28 @@ def test_time_budgets_are_refused():
 
     with pytest.raises(sheaf.CannotTravel, match="search ends a loop by elapsed time"):
         sheaf.local().map(search, seconds=[1])
+
+
+@pytest.mark.parametrize(
+    ("loop", "is_budget"),
+    [
+        ("for x in xs:\n if time.time() - began > 3600: break", False),
+        ("while error > 1 and time.time() < end: step()", False),
+        ("while True:\n if step(): break\n if time.time() > end: break", False),
+        ("while 1:\n if time.time() > end: break\n for x in xs:\n  if x: break\n else: continue\n break", False),
+        ("while 1:\n if time.time() > end: break\n for x in xs:\n  if x: break\n else: break", False),
+        ("while 1:\n if time.time() > end: break\n try: return f()\n except E: pass", False),
+        ("while 1:\n if time.time() > end: break\n def f(): return 1", True),
+        ("while now() < 100: step()", False),
+        ("while timer() < end: step()", True),
+        ("from time import time\nwhile time() < end: step()", True),
+        ("while True:\n if n % 9 == 0 and time.time() > end: break", True),
+        ("for n in itertools.count():\n if time.time() > end: break", True),
+        ("for n in range(10**12):\n if time.time() > end: break", True),
+    ],
+)
+def test_a_guard_is_no_time_budget(loop, is_budget):
+    assert has_budget(loop, {"now": lambda: 0, "timer": time.perf_counter}) == is_budget
 
 
 @pytest.mark.parametrize(

@@ -231,6 +231,7 @@ def test_colluding_liars_cannot_pass_unnoticed(machines):
 
     machines.volunteer("a")
     machines.volunteer("b")
+    until(lambda: all("Enrolled" in Path(f"{name}.log").read_text() for name in "ab"))  # as the error advises
     try:
         statement = sheaf.connect().stream("job.yaml", [], advance, directory="s")
     except sheaf.Error as again:

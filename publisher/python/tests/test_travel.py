@@ -10,6 +10,7 @@ import math
 import re
 import threading
 import xml.sax.saxutils
+from copy import deepcopy
 from decimal import Decimal
 from fractions import Fraction
 from os import environ
@@ -155,9 +156,9 @@ CASES = {
     "random": lambda: (seed(1), round(gauss(0, 1), 9)),
     "arrays": lambda k=np.float32(2): (WEIGHTS.T * k, sqrt(WEIGHTS).astype("f4"), float(norm([3, 4]))),
     "generators": lambda g=np.random.default_rng(1), s=np.random.SeedSequence(2), r=np.random.RandomState(3): [
-        g.random(),
+        deepcopy(g).random(),
         np.random.default_rng(s).random(),
-        r.rand(),
+        deepcopy(r).rand(),
     ],
 }
 

@@ -13,12 +13,19 @@
 __attribute__((import_module("sheaf"), import_name("checkpointed"))) void __sheaf_checkpointed(void);
 __attribute__((import_module("sheaf"), import_name("progress"))) void __sheaf_progress(double);
 
-enum { exit_setup = 59, default_steps = 10, max_steps = 1000000 };
+enum { exit_setup = 59, exit_unsupported = 60, default_steps = 10, max_steps = 1000000 };
 
 static _Noreturn void stop(const char *message)
 {
 	fprintf(stderr, "%s\n", message);
 	exit(exit_setup);
+}
+
+/* An error code would not do: many programs ignore it, and would report success with their work undone. */
+static _Noreturn void refuse(const char *call, const char *remedy)
+{
+	fprintf(stderr, "The program called %s, which Sheaf's sandbox does not support. %s\n", call, remedy);
+	exit(exit_unsupported);
 }
 
 /* A checkpoint restarts main on every machine, and most programs then repeat their preparation. So it must be rare, and
@@ -106,17 +113,17 @@ WEAK char *boinc_msg_prefix(char *prefix, int size)
 	return prefix;
 }
 
-/* No screen saver reads this memory, and there is no timer to update it. */
+/* No screen saver reads this memory. */
 WEAK void *boinc_graphics_make_shmem(const char *name, int size) { return calloc(1, size); }
-WEAK void boinc_register_timer_callback(FUNC_PTR callback) {}
 WEAK bool boinc_disable_timer_thread;
 
-WEAK int boinc_send_trickle_up(char *variety, char *text)
+WEAK void boinc_register_timer_callback(FUNC_PTR callback)
 {
-	fputs("Sheaf has no trickle messages, so one was not sent. Write the data to an output file instead.\n", stderr);
-	return ERR_NOT_IMPLEMENTED;
+	if (callback != NULL)
+		refuse(__func__, "Call the function from the main loop instead, or leave it out if it only updates graphics.");
 }
 
+WEAK int boinc_send_trickle_up(char *variety, char *text) { refuse(__func__, "Write the data to an output file instead."); }
 WEAK int boinc_receive_trickle_down(char *name, int size) { return false; }
 
 /* Inputs and outputs are in the working directory, under their logical names. Many applications call them "in" and
