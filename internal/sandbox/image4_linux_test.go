@@ -1,8 +1,11 @@
 package sandbox_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -39,6 +42,34 @@ func TestNativeImage4HasProcessGroups(t *testing.T) {
 	} {
 		if got := outputsOf(t, scriptUnder(t, 4, false, script)); got != "stdout="+want {
 			t.Errorf("%s: got %q, want %q", script, got, want)
+		}
+	}
+}
+
+func TestNativeImage4WaitsForAGroupOrEnds(t *testing.T) {
+	t.Parallel()
+	const waitid = `$info = "\0" x 128; syscall %d, 2, $child, $info, 4, 0` // P_PGID and WEXITED
+	for script, want := range map[string]string{
+		`family { setpgrp }; kill "KILL", $child; print waitpid($child, 0) == $child`:                  "1",
+		`family { setpgrp }; kill "KILL", $child; print waitpid(-1, 0) == $child`:                      "1",
+		`family { }; kill "KILL", $child; print waitpid(0, 0) == $child, $?`:                           "19",
+		`family { setpgrp }; print waitpid(0, 1), $! + 0`:                                              "-110",
+		`family { setpgrp }; kill "KILL", $child; wait; print waitpid(-$child, 0), $! + 0`:             "-110",
+		`family { setpgrp }; waitpid(-$child, 1)`:                                                      "",
+		`family { setpgrp }; family { }; waitpid(0, 1)`:                                                "",
+		`family { setpgrp }; kill "KILL", $child; select undef, undef, undef, .2; waitpid(-$child, 0)`: "",
+		`family { setpgrp }; ` + fmt.Sprintf(waitid, unix.SYS_WAITID):                                  "",
+	} {
+		q := scriptUnder(t, 4, false, perlGroup+script+"'")
+		if want != "" {
+			if got := outputsOf(t, q); got != "stdout="+want {
+				t.Errorf("%s: got %q, want %q", script, got, want)
+			}
+			continue
+		}
+		o, err := runNative(t, q)
+		if err != nil || o.Exit != task.ExitUnreachable || !strings.Contains(o.Diagnostic, "cannot select children by process group") {
+			t.Errorf("%s: got %v, %s and %q", script, err, o.Exit, o.Diagnostic)
 		}
 	}
 }

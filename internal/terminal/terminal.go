@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"os"
 	"os/signal"
 	"strings"
@@ -240,12 +241,24 @@ func (a *Terminal) Warn(format string, args ...any) {
 // DrawEvery is the shortest time between two updates of a progress bar.
 const DrawEvery = 100 * time.Millisecond
 
-// ReadingBar is like Progress, for the bytes of files that are being read.
+// ReadingBar is like Progress, for the bytes of files that are being read. Without a terminal, a long pass over them
+// prints lines to standard error.
 func (a *Terminal) ReadingBar() (tell func(read, all int64), end func()) {
 	draw, end := a.progressIn(quantity.BytesText)
-	drawn := time.Now()
+	every := DrawEvery
+	if _, people := a.Width(); !people {
+		every = 10 * time.Second
+		draw = func(read, all uint64) { a.Warn("read %s of %s", quantity.BytesText(read), quantity.BytesText(all)) }
+	}
+	var drawn time.Time
+	before := int64(math.MaxInt64)
 	return func(read, all int64) {
-		if now := time.Now(); now.Sub(drawn) >= DrawEvery {
+		now := time.Now()
+		if read <= before { // a pass begins
+			drawn = now
+		}
+		before = read
+		if now.Sub(drawn) >= every {
 			drawn = now
 			draw(uint64(read), uint64(all))
 		}

@@ -29,7 +29,7 @@ func (l *launcher) confine() error {
 	if err := os.WriteFile("/proc/self/comm", []byte(launcherName), 0); err != nil {
 		return err
 	}
-	if task.IsImage2(l.meter) {
+	if task.IsImage2(l.Meter) {
 		catchSignals() // starts threads of its own
 		reserveThreads(launcherThreads)
 		choosePID(os.Getpid() + launcherPIDs)
@@ -38,8 +38,9 @@ func (l *launcher) confine() error {
 		return fmt.Errorf("switching the root file system: %w", err)
 	}
 	files, filter := programFiles, filters.Executable(l.path)
-	if l.dir != "" {
-		files, filter = imageFiles, filters.Image(l.strict)
+	if l.Dir != "" {
+		files = imageFiles
+		filter = filters.Image(l.Strict)
 		if err := l.enterImage(); err != nil {
 			return err
 		}
@@ -53,12 +54,13 @@ func (l *launcher) confine() error {
 	if l.Landlock, err = restrictFiles(files); err != nil {
 		return err
 	}
-	if task.IsImage2(l.meter) {
-		err := divertLocks(l.strict)
+	if task.IsImage2(l.Meter) {
+		err := divertLocks(l.Strict)
 		if err != nil && os.Getenv(kernelLocksVariable) == "" {
 			return fmt.Errorf("setting up file locks: %w", err)
 		}
-		filter, l.Diverted = filters.Image2(l.strict), err == nil
+		filter = filters.Image2(l.Strict)
+		l.Diverted = err == nil
 	}
 	if err := takeStderr(); err != nil {
 		return fmt.Errorf("redirecting standard error: %w", err)
@@ -86,15 +88,15 @@ const stackLimit = 8 << 20
 func (l *launcher) limitProgram() error {
 	limits := child.Limits{
 		{unix.RLIMIT_CORE, 0},
-		{unix.RLIMIT_FSIZE, l.fileSize}, // writing a longer file kills the program
+		{unix.RLIMIT_FSIZE, l.FileSize}, // writing a longer file kills the program
 		{unix.RLIMIT_NOFILE, 1024},
 		{unix.RLIMIT_STACK, stackLimit},
 		{unix.RLIMIT_MEMLOCK, 0},
 		{unix.RLIMIT_SIGPENDING, 4 * child.MaxThreads}, // the quota is per user, and child.Confine needs some of it
-		{unix.RLIMIT_AS, max(task.MaxMemory, l.memory.Max) + spareAddresses},
+		{unix.RLIMIT_AS, max(task.MaxMemory, l.Memory.Max) + spareAddresses},
 	}
 	if countsPerNamespace() {
-		limits = append(limits, [2]uint64{unix.RLIMIT_NPROC, uint64(child.ThreadLimit(l.meter, l.cores))})
+		limits = append(limits, [2]uint64{unix.RLIMIT_NPROC, uint64(child.ThreadLimit(l.Meter, l.CoreCount))})
 	}
 	if err := limits.Set(); err != nil {
 		return err
@@ -179,15 +181,16 @@ func imageFiles(write landlock.AccessFSSet) []landlock.Rule {
 func (l *launcher) enterImage() error {
 	catchSignals() // ignored signals would stay ignored after exec, and pipelines need SIGPIPE
 	enter := unix.Chroot
-	if l.workspace {
+	if l.Workspace {
 		enter = hideMounts
 	}
-	if err := errors.Join(enter(imageRoot), unix.Chdir(l.dir)); err != nil {
+	if err := errors.Join(enter(imageRoot), unix.Chdir(l.Dir)); err != nil {
 		return fmt.Errorf("entering the image: %w", err)
 	}
-	var err error
-	if l.Cores, err = firstCores(l.cores); err == nil {
-		err = unix.SchedSetaffinity(0, &l.Cores)
+	cores, err := firstCores(l.CoreCount)
+	if err == nil {
+		l.Cores = cores
+		err = unix.SchedSetaffinity(0, &cores)
 	}
 	if err != nil {
 		return fmt.Errorf("pinning to the task's cores: %w", err)

@@ -3,12 +3,11 @@ package container
 import (
 	"bufio"
 	"encoding/binary"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"runtime"
-	"strconv"
 	"syscall"
 	"unsafe"
 
@@ -47,31 +46,19 @@ func Confine(status io.Writer) (execute func() error, err error) {
 // launcher holds the arguments for execve. They are built in advance, because allocation may fail once memory is
 // limited.
 type launcher struct {
+	settings
 	ready
 	path      *byte
 	arguments []*byte
 	variables []*byte
-	memory    unix.Rlimit
-	fileSize  uint64
-	meter     uint16
-	cores     int
-	workspace bool
-	strict    bool   // see image.Manifest.IsStrict
-	dir       string // the working directory of an image's command; empty for an executable
-	hint      string // the likely reason if that command cannot be executed
+	hint      string // the likely reason if an image's command cannot be executed
 }
 
-func newLauncher() (*launcher, error) {
-	memory, err := strconv.ParseUint(os.Getenv(memoryVariable), 10, 64)
-	fileSize, err2 := strconv.ParseUint(os.Getenv(fileSizeVariable), 10, 64)
-	meter, err3 := strconv.ParseUint(os.Getenv(meterVariable), 10, 16)
-	cores, err4 := strconv.Atoi(os.Getenv(coresVariable))
-	if err = errors.Join(err, err2, err3, err4); err != nil {
+func newLauncher() (l *launcher, err error) {
+	l = &launcher{}
+	if err := json.Unmarshal([]byte(os.Getenv(settingsVariable)), &l.settings); err != nil {
 		return nil, err
 	}
-	l := &launcher{memory: unix.Rlimit{Cur: memory, Max: memory}, fileSize: fileSize, meter: uint16(meter), dir: os.Getenv(dirVariable)}
-	l.cores, l.workspace = max(cores, 1), cores > 0
-	l.strict = os.Getenv(strictVariable) == "true"
 	if l.arguments, err = syscall.SlicePtrFromStrings(listOf(argumentVariable)); err != nil {
 		return nil, err
 	}
@@ -85,7 +72,7 @@ func newLauncher() (*launcher, error) {
 // execute replaces this process with the program. It limits memory last, because the program's limit may be lower than
 // what this process uses.
 func (l *launcher) execute() error {
-	_, _, errno := unix.RawSyscall6(unix.SYS_PRLIMIT64, 0, unix.RLIMIT_DATA, uintptr(unsafe.Pointer(&l.memory)), 0, 0, 0)
+	_, _, errno := unix.RawSyscall6(unix.SYS_PRLIMIT64, 0, unix.RLIMIT_DATA, uintptr(unsafe.Pointer(&l.Memory)), 0, 0, 0)
 	if errno == 0 {
 		_, _, errno = unix.RawSyscall(unix.SYS_EXECVE, uintptr(unsafe.Pointer(l.path)),
 			uintptr(unsafe.Pointer(&l.arguments[0])), uintptr(unsafe.Pointer(&l.variables[0])))

@@ -3,6 +3,7 @@ package container
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,18 +21,24 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// The launcher reads its settings from these environment variables. Lists are numbered, so the program's name is in
-// SHEAF_ARGUMENT0.
+// The launcher reads these environment variables. Lists are numbered, so the program's name is in SHEAF_ARGUMENT0. They
+// are not part of the settings, because Linux limits the size of a variable, and JSON cannot hold arbitrary bytes.
 const (
-	meterVariable       = "SHEAF_METER"
-	memoryVariable      = "SHEAF_MEMORY"
-	coresVariable       = "SHEAF_CORES" // 0 for a task without a workspace
-	fileSizeVariable    = "SHEAF_FILE_SIZE"
-	dirVariable         = "SHEAF_FOLDER" // the working directory of an image's command; empty for an executable
-	strictVariable      = "SHEAF_STRICT"
+	settingsVariable    = "SHEAF_SETTINGS" // as JSON
 	argumentVariable    = "SHEAF_ARGUMENT"
 	environmentVariable = "SHEAF_ENVIRONMENT"
 )
+
+// settings tell the launcher how to confine the program.
+type settings struct {
+	Meter     uint16
+	Memory    unix.Rlimit
+	FileSize  uint64
+	CoreCount int
+	Workspace bool
+	Strict    bool   // see image.Manifest.IsStrict
+	Dir       string // the working directory of an image's command; empty for an executable
+}
 
 // seedVariable gives a program the task's seed, since the kernel's random bytes cannot be seeded.
 const seedVariable = "SHEAF_SEED"
@@ -129,13 +136,17 @@ func (c *Container) launcherCommand(status *os.File) (cmd *exec.Cmd, err error) 
 	if i := slices.IndexFunc(c.Args, func(a string) bool { return strings.ContainsRune(a, 0) }); i >= 0 {
 		return nil, fmt.Errorf("%w: argument %d contains a NUL byte, which cannot be passed to a native program", child.ErrBadRequest, i+1)
 	}
-	arguments, fileSize, dir, cores := append([]string{"app"}, c.Args...), c.Limits.Output+c.space.Scratch, "", 0
-	if c.Workspace != nil {
-		cores = c.cores()
+	s := settings{
+		Meter: c.Meter, Memory: unix.Rlimit{Cur: c.Limits.Memory, Max: c.Limits.Memory}, FileSize: c.Limits.Output + c.space.Scratch,
+		CoreCount: c.cores(), Workspace: c.Workspace != nil, Strict: c.image.IsStrict(),
 	}
-	if m := c.image; m != nil {
-		arguments, fileSize, dir = c.Args, max(fileSize, c.Limits.Memory), m.Begins()
+	arguments := append([]string{"app"}, c.Args...)
+	if c.image != nil {
+		arguments = c.Args
+		s.FileSize = max(s.FileSize, c.Limits.Memory)
+		s.Dir = c.image.Begins()
 	}
+	encoded, _ := json.Marshal(s) // it has only numbers, booleans and a string
 	stdout, err := c.connect(task.OutputStdout)
 	if err != nil {
 		return nil, err
@@ -145,11 +156,10 @@ func (c *Container) launcherCommand(status *os.File) (cmd *exec.Cmd, err error) 
 		return nil, err
 	}
 	cmd = &exec.Cmd{Path: "/proc/self/exe", Args: os.Args, Stdin: c.stdin, Stdout: stdout, ExtraFiles: []*os.File{status, stderr}}
-	cmd.Env = slices.Concat([]string{
-		child.StageVariable + "=" + child.StageLauncher, dirVariable + "=" + dir, fmt.Sprint(meterVariable, "=", c.Meter),
-		fmt.Sprint(memoryVariable, "=", c.Limits.Memory), fmt.Sprint(fileSizeVariable, "=", fileSize), fmt.Sprint(coresVariable, "=", cores),
-		fmt.Sprint(strictVariable, "=", c.image.IsStrict()),
-	}, numbered(argumentVariable, arguments), numbered(environmentVariable, c.variables()))
+	cmd.Env = slices.Concat(
+		[]string{child.StageVariable + "=" + child.StageLauncher, settingsVariable + "=" + string(encoded)},
+		numbered(argumentVariable, arguments), numbered(environmentVariable, c.variables()),
+	)
 	return cmd, nil
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/sheafgrid/sheaf/addons/containers/locks"
+	"github.com/sheafgrid/sheaf/addons/containers/filters"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -51,8 +51,8 @@ func (t *tree) watch() (child.Result, error) {
 			if !begun {
 				return child.Result{}, child.ErrNotStarted
 			}
-			if errors.Is(exceeded, locks.ErrShared) { // it would be the same on every machine
-				_, err := fmt.Fprintln(t.stderr, "sheaf:", locks.ErrShared)
+			if refusal, ok := errors.AsType[filters.Refusal](exceeded); ok { // it would be the same on every machine
+				_, err := fmt.Fprintln(t.stderr, "sheaf:", refusal)
 				return child.Result{Exit: task.ExitUnreachable, Work: min(uint64(t.worked), t.Limits.Work)}, err
 			}
 			if exceeded != nil {

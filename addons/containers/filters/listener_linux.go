@@ -30,6 +30,11 @@ type Call struct {
 	Args   [6]uint64
 }
 
+// Refusal is the reason why a call cannot behave as it does on Linux. It ends the task, and is part of the result.
+type Refusal string
+
+func (r Refusal) Error() string { return string(r) }
+
 // IsLock reports whether the call concerns a file lock, rather than a process group.
 func (c *Call) IsLock() bool { return c.Number == unix.SYS_FLOCK || c.Number == unix.SYS_FCNTL }
 
@@ -57,9 +62,12 @@ func Divert(groups bool) (Listener, error) {
 		const negative = 1 << 31
 		f.Always(seccomp.Notify, unix.SYS_SETSID, unix.SYS_SETPGID, unix.SYS_GETSID, unix.SYS_GETPGID)
 		f.Always(seccomp.Notify, legacyGroupCalls...)
-		f.WhenArgIs(allow, unix.SYS_KILL, 0, seccomp.AllBits) // -1 is all processes, and not a group
-		f.WhenArgIs(seccomp.Notify, unix.SYS_KILL, 0, 0)
-		f.When(seccomp.Notify, unix.SYS_KILL, seccomp.Arg(0, negative, negative))
+		for _, call := range []uintptr{unix.SYS_KILL, unix.SYS_WAIT4} {
+			f.WhenArgIs(allow, call, 0, seccomp.AllBits) // -1 is all processes, and not a group
+			f.WhenArgIs(seccomp.Notify, call, 0, 0)
+			f.When(seccomp.Notify, call, seccomp.Arg(0, negative, negative))
+		}
+		f.WhenArgIs(seccomp.Notify, unix.SYS_WAITID, 0, unix.P_PGID)
 	}
 	f = f.Otherwise(allow)
 	filter := unix.SockFprog{Len: uint16(len(f)), Filter: &f[0]}
@@ -99,16 +107,25 @@ func (l Listener) IsPending(c *Call) bool {
 	return !errors.Is(l.control(unix.SECCOMP_IOCTL_NOTIF_ID_VALID, unsafe.Pointer(&c.id)), unix.ENOENT)
 }
 
+// response has the layout of struct seccomp_notif_resp.
+type response struct {
+	id    uint64
+	value int64
+	errno int32
+	flags uint32
+}
+
 // Return ends a call with a value, or with an error, which must be a unix.Errno. It reports whether the call was still pending.
 func (l Listener) Return(c *Call, value int, err error) bool {
 	errno, _ := errors.AsType[unix.Errno](err)
-	response := struct { // struct seccomp_notif_resp
-		id    uint64
-		value int64
-		errno int32
-		_     uint32
-	}{id: c.id, value: int64(value), errno: -int32(errno)}
-	return l.control(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&response)) == nil
+	r := response{id: c.id, value: int64(value), errno: -int32(errno)}
+	return l.control(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&r)) == nil
+}
+
+// Resume lets the kernel execute a call. That call must be safe whatever its arguments are.
+func (l Listener) Resume(c *Call) {
+	r := response{id: c.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+	_ = l.control(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&r)) // a signal may have interrupted it
 }
 
 func (l Listener) control(request uintptr, argument unsafe.Pointer) error {

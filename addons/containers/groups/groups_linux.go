@@ -11,23 +11,29 @@ import (
 	"github.com/sheafgrid/sheaf/addons/containers/filters"
 )
 
-// Server answers a task's calls of setsid, setpgid, getsid, getpgid and getpgrp, and of kill for a group.
+// Server answers a task's calls of setsid, setpgid, getsid, getpgid and getpgrp, and of kill, wait4 and waitid for a group.
 type Server struct {
 	Listener  filters.Listener
 	Processes *os.Root     // the task's /proc
 	List      func() []int // returns the IDs of the processes in it
 }
 
-// Serve answers one call.
-func (s Server) Serve(call *filters.Call) {
+// Serve answers one call, or returns a filters.Refusal.
+func (s Server) Serve(call *filters.Call) error {
 	caller := call.Process(s.Processes)
 	first, second := int(int32(call.Args[0])), int(int32(call.Args[1]))
-	if call.Number == unix.SYS_KILL {
+	switch call.Number {
+	case unix.SYS_WAIT4:
+		return s.wait(call, caller, -first)
+	case unix.SYS_WAITID:
+		return s.wait(call, caller, second)
+	case unix.SYS_KILL:
 		s.kill(call, caller, -first, unix.Signal(second))
-		return
+	default:
+		value, err := answer(call.Number, caller, cmp.Or(first, caller), second)
+		s.Listener.Return(call, value, err)
 	}
-	value, err := answer(call.Number, caller, cmp.Or(first, caller), second)
-	s.Listener.Return(call, value, err)
+	return nil
 }
 
 func answer(number int32, caller, target, group int) (int, error) {

@@ -16,7 +16,7 @@ import (
 type Server struct {
 	// Strict is set for version 4, which never pretends to grant a lock. Other gets the listener's other calls.
 	Strict bool
-	Other  func(*filters.Call)
+	Other  func(*filters.Call) error
 
 	listener  filters.Listener
 	processes *os.Root
@@ -45,15 +45,15 @@ func cannotInspect(cause error) error {
 		"in the systemd unit (sheaf client install writes a new one), and keep kernel.yama.ptrace_scope below 3", cause)
 }
 
-// ErrShared is returned by Step if a task asks for a lock that others outside it could see. The task must then end.
-var ErrShared = errors.New("flock cannot take an exclusive lock on a device, a large input or a file of the image; " +
-	"lock a file in /tmp or in the working directory instead")
+// errShared refuses a lock that others outside the task could see.
+const errShared filters.Refusal = "flock cannot take an exclusive lock on a device, a large input or a file of the image; " +
+	"lock a file in /tmp or in the working directory instead"
 
 // retryInterval is how long it can take to notice that a lock was released by closing its file.
 const retryInterval = 10 * time.Millisecond
 
 // Step waits for a request, and answers all requests that need not wait any longer. It returns io.EOF once the task has
-// no processes left.
+// no processes left, and a filters.Refusal if the task must end.
 func (s *Server) Step() error {
 	timeout := time.Minute
 	if len(s.waiting) > 0 {
@@ -69,8 +69,7 @@ func (s *Server) Step() error {
 
 func (s *Server) accept(call *filters.Call) error {
 	if !call.IsLock() {
-		s.Other(call)
-		return nil
+		return s.Other(call)
 	}
 	r, err := newRequest(call, s.processes)
 	switch {
@@ -81,7 +80,7 @@ func (s *Server) accept(call *filters.Call) error {
 	case err != nil:
 		s.listener.Return(call, 0, err)
 	case s.Strict && call.Number == unix.SYS_FLOCK && call.Args[1]&unix.LOCK_EX != 0 && !s.isPrivate(r):
-		return ErrShared
+		return errShared
 	case !s.settle(r):
 		s.waiting = append(s.waiting, r)
 	}
