@@ -1,9 +1,8 @@
-// Package slurm turns a Slurm array script that runs Python programs into a job file, for sheaf import slurm.
+// Package slurm turns a Slurm array script into a job that runs the script itself, for sheaf import slurm.
 //
-// It works out the programs' command lines for every task ID with the interpreter of mvdan.cc/sh, whose handlers record the
-// call and imitate a few text tools. Whatever might come out differently in Bash on the cluster is reported with its line
-// number. The package never starts a command of the script, shows it the user's environment or replaces a file. It
-// limits the script's steps, time and memory.
+// The importer reads the #SBATCH lines, lists the project's files, and proposes an environment. It never runs the script,
+// reads the user's variables or replaces a file. In a task, task.sh sets Slurm's variables and starts the script under
+// Bash, and guard.sh stands in for the cluster's commands and makes sure that no failure goes unnoticed.
 //
 // # What it needs from the core
 //
@@ -12,6 +11,6 @@
 //
 // # How it is tested
 //
-// A test runs sample scripts in real Bash, and checks that each imported task gets the same arguments. The translator is
-// also fuzzed, and the script slurm_import in cmd/sheaf covers the command.
+// The tests import sample projects, and run guard.sh in this machine's Bash. The importer is also fuzzed. In cmd/sheaf,
+// the script slurm_import covers the command, and environment_slurm runs imported jobs.
 package slurm

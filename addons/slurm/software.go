@@ -1,7 +1,6 @@
 package slurm
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"path"
@@ -9,193 +8,90 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/addons/environments"
-	"github.com/sheafgrid/sheaf/addons/environments/requirements"
-	"github.com/sheafgrid/sheaf/addons/python/scriptdirs"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 )
 
-// software is what a batch script installs or activates.
-type software struct {
-	setUp    bool   // some command makes software available
-	file     string // with requirements, relative to Source.Dir
-	native   bool   // a program cannot run in WebAssembly
-	packages []string
-	own      []string         // local modules that the programs import from other directories, relative to Source.Dir
-	imports  []cpython.Import // of modules that are neither local nor in the standard library
+const environmentName = "environment.yml"
+
+// sameName lists the common commands that an environment lacks by default, and that conda-forge has under their own names.
+var sameName = strings.Fields("python julia perl ruby octave gnuplot gcc gfortran make bc jq parallel rsync zip unzip xz bzip2 git")
+
+// condaPackages has the packages for other commands, and for the extensions of programs.
+var condaPackages = map[string]string{
+	"R": "r-base", "Rscript": "r-base", "java": "openjdk", "g++": "gxx", "gmx": "gromacs", "lmp": "lammps", "diff": "diffutils",
+	".py": "python", ".r": "r-base", ".jl": "julia", ".pl": "perl",
 }
 
-// given reports whether the job has requirements.
-func (s software) given() bool { return s.file != "" || len(s.packages) > 0 || s.native }
+var (
+	commandName  = lazyregexp.New(`(?:^|[\s(|;&"\x60]|bin/)(g\+\+|[a-zA-Z]+2?)[\d.]*(?:\b|\B\s)`)
+	pythonImport = lazyregexp.New(`(?m)^\s*(?:from|import)[ \t]+([\w.]+(?: as \w+)?(?:, *[\w.]+(?: as \w+)?)*)`)
+	topModule    = lazyregexp.New(`(?:^|,) *(\w+)`)
+	pipPackage   = lazyregexp.New(` "?([a-zA-Z][^ "]*)`)
+	pipInstall   = lazyregexp.New(`(?m)\bpip3? install((?: +(?:-q|-U|--(?:quiet|upgrade|user|no-index|no-cache-dir)|"?[a-zA-Z][\w.,=<>\[\]-]*"?))+) *$`)
+	packageFile  = lazyregexp.New(`(?:pip3? install|conda env \w+).* (?:-r|-f|--file|--requirement)[ =]([\w./-]+)`)
+	rLibrary     = lazyregexp.New(`\b(?:library|require|requirenamespace)\(\s*["']?([a-z][\w.]+)["']?\s*(?:\)|,\s*(?:quiet|warn|lib))|\b([a-z][\w.]+)::`)
+	moduleLoad   = lazyregexp.New(`(?m)^\s*(?:module (?:load|add)|ml|spack load) +([^#\n]*[^#\s])`)
 
-var harmlessFlags = strings.Fields("-q --quiet -U --upgrade --user --no-cache-dir")
+	rBase = strings.Fields("base compiler datasets graphics grdevices grid methods parallel splines stats stats4 tcltk tools utils")
+)
 
-// isPackage reports whether an argument of pip names a package of the index, and not an option, a file or an address.
-func isPackage(word string) bool {
-	return oneOf(word, []string{"[a-zA-Z]*"}) && !strings.ContainsAny(word, ":@ ") && !oneOf(word, []string{"*.whl", "*.zip", "*.gz"})
+// packageFor returns the conda package for a command or an extension, or "".
+func packageFor(name string) string {
+	if slices.Contains(sameName, name) {
+		return name
+	}
+	return condaPackages[name]
 }
 
-// setup follows a command that only makes software available.
-func (s *shell) setup(name string, args []string) error {
-	s.software.setUp = s.software.setUp || name != "ulimit" && name != "umask"
-	switch {
-	case s.role&captured != 0:
-		s.doubt = nil // about the command's path or arguments
-		return errSetup
-	case s.doubt != nil || !s.installs(name, args):
-		s.notes.addf(s.line, "software setup is left out; tasks get the packages under requirements: in the job file")
-	default:
-		s.notes.addf(s.line, "the packages become the job's requirements")
+// requirements returns the job file's value for that key: the project's own file, or else an environment with what the code
+// seems to use.
+func (m *importer) requirements() string {
+	conda, pip := m.guessPackages()
+	file := environments.FindFile(".", ".", filepath.Dir(m.Program), m.project.top)
+	if named := captures(packageFile, m.commands()); named != nil && fsutil.Exists(named[0]) {
+		file = named[0]
 	}
-	if s.role&tested != 0 {
-		s.notes.addf(s.line, "%s is assumed to succeed", name)
+	installed := captures(pipPackage, strings.Join(captures(pipInstall, m.commands()), ""))
+	m.noteList("Modules are not loaded, so check that the packages replace them: %s.", captures(moduleLoad, m.script))
+	if strings.HasPrefix(path.Ext(file), ".y") || file != "" && slices.Contains(conda, "python") {
+		m.note("The packages come from %s; check that it matches the software on the Slurm cluster.", file)
+		if path.Ext(file) != ".txt" || len(conda) == 1 {
+			return fmt.Sprintf("{file: %q, packages: %s}", m.fromJob(file), yamlList(installed))
+		}
+		pip = []string{"-r " + m.fromJob(file)} // conda provides the other tools
+	} else {
+		m.noteList("These packages are guessed from the code, and get their newest versions: %s. To change them, edit "+environmentName+" beside the job file.", slices.Concat(conda, pip))
 	}
-	s.doubt = nil
-	return nil
+	text := "channels: [conda-forge]\ndependencies:\n- " + strings.Join(append(conda, "bash"), "\n- ") + "\n"
+	pip = append(pip, installed...)
+	if pip != nil {
+		text += "- pip: " + yamlList(unique(pip)) + "\n"
+	}
+	m.generated[environmentName] = text
+	return environmentName
 }
 
-// installs records the packages of "pip install" or "conda env create", and reports whether it understood the command.
-func (s *shell) installs(command string, words []string) bool {
-	if len(words) < 2 || words[0] != "install" && words[0] != "env" {
-		return false
-	}
-	words = slices.DeleteFunc(words, func(w string) bool { return slices.Contains(harmlessFlags, w) })
-	file := slices.IndexFunc(words, func(w string) bool { return slices.Contains([]string{"-r", "--requirement", "-f", "--file"}, w) }) + 1
-	pip := strings.HasPrefix(command, "pip")
-	if file > 0 && file < len(words) && (words[0] == "env" || pip && len(words) == 3) {
-		return s.useRequirements(words[file])
-	}
-	if !pip || !every(words, isPackage) { // with another index, a name may mean another package
-		return false
-	}
-	for _, name := range words[1:] {
-		if name != "pip" && !slices.Contains(s.software.packages, name) {
-			s.software.packages = append(s.software.packages, name)
+// guessPackages names only well-known Python packages, because a module that is private to the cluster may share its name
+// with any package on PyPI.
+func (m *importer) guessPackages() (conda, pip []string) {
+	code := m.project.code
+	own := chatter.ReplaceAllString(m.script, "") + "\n" // it may hold a program
+	for _, name := range slices.AppendSeq(captures(commandName, m.interpreter()+"\n"+m.commands()+"\n"+code[".sh"]), maps.Keys(code)) {
+		if found := packageFor(name); found != "" {
+			conda = append(conda, found)
 		}
 	}
-	return true
-}
-
-func (s *shell) useRequirements(name string) bool {
-	file, _, err := s.regularFile(name)
-	if err == nil && s.software.file == "" {
-		s.software.file = file
-	}
-	return err == nil && s.software.file == file
-}
-
-// findRequirements looks for a file that describes the environment which the script only activates.
-func (t *translator) findRequirements(program string) {
-	if !t.software.setUp || t.software.file != "" {
-		return
-	}
-	t.software.file = filepath.ToSlash(environments.FindFile(t.Dir, path.Dir(program), ".", t.fromLocal(t.project)))
-	if t.software.file != "" {
-		t.notes.addf(0, "The job takes its packages from %s; check that it matches the environment on the Slurm cluster.", t.software.file)
-	}
-}
-
-// inferRequirements gives the job an environment if the programs need more than this machine's runtimes have. It names
-// only well-known packages, because a module that is private to the cluster may share its name with any public package.
-func (t *translator) inferRequirements(program string) {
-	s := &t.software
-	builtIn := func(i cpython.Import) bool {
-		stack := cpython.StackOf(i.Module)
-		return i.Module == "numpy" || stack != cpython.Numpy && t.Python.Find(stack) != ""
-	}
-	installed := slices.Clone(s.packages) // these add to what the cluster has, and may provide any module that we don't know
-	lacking := len(installed) == 0 && slices.ContainsFunc(s.imports, func(i cpython.Import) bool { return i.Certain && !builtIn(i) })
-	if !lacking && !s.native && len(installed) == 0 {
-		return
-	}
-	s.setUp = true
-	if t.findRequirements(program); s.file != "" {
-		return
-	}
-	for _, i := range s.imports {
-		name := environments.Distribution(i.Module)
-		switch {
-		case slices.ContainsFunc(installed, func(requirement string) bool { return family(requirement) == family(name) }):
-		case environments.IsWellKnown(i.Module) && (lacking || i.Certain || builtIn(i)):
-			s.packages = append(s.packages, name)
-			t.notes.addf(0, "The requirements are guessed from the imports. To get the Slurm cluster's versions, save the output of pip freeze there as requirements.txt, and import again.")
-		case i.Certain && len(installed) == 0:
-			t.notes[topic{0, name}] = "The program imports " + show(i.Module) + "; add its package under requirements:, or its code under packages:."
+	for _, module := range captures(topModule, strings.Join(captures(pythonImport, own+code[".py"]), ",")) {
+		if environments.IsWellKnown(module) {
+			pip = append(pip, environments.Distribution(module))
 		}
 	}
-	slices.Sort(s.packages[len(installed):])
-	s.packages = slices.Compact(s.packages)
-}
-
-// buildWords distinguish the builds of one package, which must not be installed together.
-var buildWords = strings.Fields("cpu gpu rocm headless contrib binary simd nightly")
-
-// family returns the name that all builds of a required package share, such as tensorflow for tensorflow-cpu.
-func family(requirement string) string {
-	words := strings.Split(requirements.Normalize(requirements.LeadingName(requirement)), "-")
-	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return slices.Contains(buildWords, w) }), "-")
-}
-
-// findOwnCode finds the local modules that a program imports through sys.path, or because its project is installed on
-// the cluster, and records its other imports. With requirements, the environment is taken to install the project.
-func (t *translator) findOwnCode(ctx context.Context, p *program) {
-	s := &t.software
-	searched := scriptdirs.ImportDirs(p.Paths, t.local(p.home), t.local(p.dir))
-	dirs := environments.SourceDirs(append(searched, t.Dir, t.project)...)
-	whole := &cpython.Script{Name: p.Name, Files: maps.Clone(p.Files)}
-	if !cpython.IsScript(p.file) || t.Python.AddModules(ctx, whole, dirs, cpython.Portable) != nil {
-		t.checkCopies(nil)
-		return // running the job will name what is missing
-	}
-	t.checkCopies(whole)
-	if whole.Foreign {
-		s.native = true
-		t.notes.addf(p.line, "the program seems to run other programs or machine code, so it needs an environment; list what they need under inputs: and requirements:, and read a task's stderr, since their failures may go unnoticed. If it never does, and needs no packages, remove requirements: from the job file")
-	}
-	for _, file := range slices.Sorted(maps.Keys(whole.Files)) {
-		local := environments.FindLocal(cpython.TopModule(file), dirs...)
-		_, known := p.Files[file]
-		switch name := fsutil.Relative(t.Dir, local); {
-		case known || local == "" || slices.Contains(s.own, name):
-		case s.file == "" && len(s.packages) == 0:
-			s.own = append(s.own, name)
-			t.notes.addf(p.line, "local code that the program imports from another directory, such as %s, is listed under packages:, and is public on a cluster", show(name))
-		case slices.Contains(searched, filepath.Dir(local)): // running the job finds these, unless it reads only the launcher
-			p.paths = append(p.paths, path.Join(t.fromLocal(filepath.Dir(local)), file))
+	for _, name := range captures(rLibrary, strings.ToLower(own+code[".r"]+code[".rmd"])) {
+		if slices.Contains(conda, "r-base") && !slices.Contains(rBase, name) {
+			conda = append(conda, "r-"+name)
 		}
 	}
-	p.Facts = whole.Facts
-	for _, i := range p.Imports {
-		if environments.Distribution(i.Module) != "" {
-			s.imports = append(s.imports, cpython.Import{Module: i.Module, Certain: p.Needs(i.Module)})
-		}
-	}
-}
-
-// lines returns the job file's lines for the software. root is the path from the job file to Source.Dir.
-func (s software) lines(root string) (text string) {
-	if len(s.own) > 0 {
-		text = "packages:\n"
-	}
-	for _, name := range s.own {
-		text += fmt.Sprintf("  - %q\n", path.Join(root, name))
-	}
-	return text + s.requirements(root)
-}
-
-func (s software) requirements(root string) string {
-	switch {
-	case s.file != "" && len(s.packages) > 0:
-		return fmt.Sprintf("requirements: {file: %q, packages: %s}\n", path.Join(root, s.file), yamlList(s.packages))
-	case s.file != "":
-		return fmt.Sprintf("requirements: %q\n", path.Join(root, s.file))
-	case len(s.packages) > 0:
-		return "requirements: " + yamlList(s.packages) + "\n"
-	case s.native:
-		return "requirements: {native: true}\n"
-	case s.setUp:
-		return fmt.Sprintf("# requirements: %q\n", path.Join(root, "requirements.txt"))
-	}
-	return ""
+	return unique(conda), pip
 }

@@ -1,111 +1,103 @@
 package slurm
 
 import (
+	_ "embed"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/publisher"
 )
 
+// The files beside the job file.
 const (
-	tableName   = "tasks.csv"
-	workPerHour = 20 // in units of 10¹² instructions, as in the default limits of a script
+	taskName   = "slurm-task.sh"
+	guardName  = "slurm-guard.sh"
+	scriptName = "batch-script"
+	tableName  = "tasks.csv"
 )
 
-// Write creates the job file in a directory, which must be new or empty, and returns its path. The program and the
-// inputs stay where they are.
-func (m *Import) Write(dir string) (string, error) {
+var (
+	//go:embed task.sh
+	taskText string
+	//go:embed guard.sh
+	guardText string
+
+	escapeBraces = strings.NewReplacer("{", "{{", "}", "}}")
+)
+
+// fromJob returns the path by which the job file refers to a local file.
+func (m *importer) fromJob(file string) string { return fsutil.Relative(m.flags.Out, file) }
+
+// jobTemplate is a job file up to its variables.
+const jobTemplate = `# Imported from Slurm. If you change the batch script, import it again.
+name: %q
+requirements: %s
+command: %s
+split: {table: ` + tableName + `}
+limits: %s
+mkdir: %s
+gather: %q
+inputs:
+  - {path: .slurm/task.sh, file: ` + taskName + `}
+  - {path: .slurm/guard.sh, file: ` + guardName + `}
+  - {path: %q, file: ` + scriptName + `}
+`
+
+// jobFile returns a job whose tasks get the project, with the imported script in place of the original.
+func (m *importer) jobFile() string {
+	p := m.project
+	script := fsutil.Relative(p.top, m.Program)
+	if !slices.Contains(p.files, script) {
+		script = ".slurm/script"
+	}
+	command := append([]string{"bash", "/in/.slurm/task.sh", m.interpreter(), p.inTask(script)}, m.flags.Args...)
+	empty := slices.DeleteFunc(p.dirs, func(dir string) bool {
+		inside := func(name string) bool { return strings.HasPrefix(name+"/", dir+"/") }
+		return slices.ContainsFunc(p.files, inside) || slices.ContainsFunc(p.omitted, inside) && !m.writes("/"+path.Base(dir)+"/")
+	})
+	b := fmt.Appendf(nil, jobTemplate, m.Name, m.requirements(), escapeBraces.Replace(yamlList(command)), m.limits, yamlList(empty), m.fromJob(p.top), script)
+	for _, file := range p.files {
+		if file != script {
+			b = fmt.Appendf(b, "  - {path: %q, file: %q}\n", file, m.fromJob(p.local(file)))
+		}
+	}
+	b = append(b, "env:\n  SLURM_ARRAY_TASK_ID: '{task}'\n"...)
+	for _, name := range slices.Sorted(maps.Keys(m.env)) {
+		b = fmt.Appendf(b, "  %q: %q\n", name, escapeBraces.Replace(m.env[name]))
+	}
+	m.noteList("Volunteers can read the inputs, so remove any that are secret, old results or not needed: %s.", p.files)
+	m.noteList("Tasks do not get links, unusual names, keys, other clones, or what Git ignores. If they need any of these, add them under inputs: %s.", p.omitted)
+	return string(b)
+}
+
+// write creates the job's directory. The project's files stay where they are.
+func (m *importer) write() error {
+	dir := m.flags.Out
 	if entries, _ := fsutil.Contents(dir); len(entries) > 0 {
-		return "", fmt.Errorf("%s is not empty; choose a new directory with --out", dir)
+		return fmt.Errorf("%s is not empty; choose a new directory with --out", dir)
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", err
+	if err := os.MkdirAll(dir, 0o755); err != nil { // first, so that fromJob can resolve links in its path
+		return err
 	}
-	if m.table != nil {
-		if err := fsutil.WriteFileAtomic(filepath.Join(dir, tableName), m.table, 0o644); err != nil {
-			return "", err
+	m.generated[publisher.JobFileName] = m.jobFile()
+	m.setWarnings()
+	m.generated[scriptName] = m.script
+	for name, text := range m.generated {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			return err
 		}
 	}
-	if m.launcher != "" {
-		if err := fsutil.WriteFileAtomic(filepath.Join(dir, launcherName), []byte(m.launcher), 0o644); err != nil {
-			return "", err
-		}
-	}
-	file := filepath.Join(dir, publisher.JobFileName)
-	return file, fsutil.WriteFileAtomic(file, m.jobFile(fsutil.Relative(dir, m.root)), 0o644)
-}
-
-// jobFile returns the text of the job file. root is the path from its directory to Source.Dir.
-func (m *Import) jobFile(root string) (b []byte) {
-	c := &m.command
-	write := func(format string, args ...any) { b = fmt.Appendf(b, format, args...) }
-	write("# Imported from Slurm. To change the tasks, import the script again.\nname: %q\n", m.Name)
-	if m.launcher != "" {
-		write("program: %q\n", launcherName)
-	} else if c.module {
-		write("module: %q\n", c.program)
-	}
-	if m.file != "" {
-		write("program: %q\n", path.Join(root, m.file))
-	}
-	write("%s", m.software.lines(root))
-	if args := c.values[len(c.names):]; len(args) > 0 {
-		write("args: %s\n", yamlList(args))
-	}
-	if len(c.names) > 0 {
-		write("env:\n")
-	}
-	for i, name := range c.names {
-		write("  %s: %q\n", name, c.values[i])
-	}
-	write("split: %s\n", m.split())
-	if len(m.inputs) > 0 {
-		write("inputs:\n")
-	} else {
-		write("# inputs: [{path: data, file: %q}]\n", path.Join(root, c.dir, "data"))
-	}
-	for _, name := range m.inputs {
-		write("  - {path: %q, file: %q}\n", name, path.Join(root, c.dir, name))
-	}
-	if c.stdin != "" {
-		write("stdin: %q\n", path.Join(root, c.stdin))
-	}
-	if len(m.dirs) > 0 {
-		write("mkdir: %s\n", yamlList(m.dirs))
-	}
-	write("gather: %q\n", path.Join(root, c.dir))
-	if m.limits != (limits{}) {
-		write("limits:\n")
-	}
-	if m.limits.mebibytes > 0 {
-		write("  memory: %dMiB\n", m.limits.mebibytes)
-	}
-	if hours := m.limits.hours; hours > 0 {
-		write("  work: %dT\n  wall: %dh\n  deadline: %dh\n", workPerHour*hours, hours, 2*hours)
-	}
-	return b
-}
-
-func (m *Import) split() string {
-	first, last := m.ids[0], m.ids[len(m.ids)-1]
-	switch step := stride(m.ids); {
-	case m.table != nil:
-		return "{table: " + tableName + "}"
-	case step > 1:
-		return fmt.Sprintf("{grid: {%s: {from: %d, to: %d, step: %d}}}", idParameter, first, last, step)
-	}
-	return fmt.Sprintf("{grid: {%s: %d..%d}}", idParameter, first, last)
+	return nil
 }
 
 func yamlList(items []string) string {
-	quoted := make([]string, len(items))
-	for i, item := range items {
-		quoted[i] = strconv.Quote(item)
-	}
-	return "[" + strings.Join(quoted, ", ") + "]"
+	b, _ := json.Marshal(append([]string{}, items...)) // strings cannot fail
+	return string(b)
 }
