@@ -44,9 +44,9 @@ var below = map[string][]string{
 	".":             {},
 }
 
-// exceptions are the only files of the core that import add-ons. Programs that use the released Go API run scripts,
-// environments and images without any wiring, so the library has to supply them. The build tag noaddons omits these files.
-var exceptions = []string{"publisher/addons.go", "publisher/cluster/addons.go", "publisher/cpython/addons.go", "publisher/local/addons.go"}
+// exceptions are the only files of the core that import add-ons. Programs that use the Go API run scripts,
+// environments and images without any wiring, so the library has to supply them.
+var exceptions = []string{"publisher/addons.go", "publisher/cluster/addons.go", "publisher/local/addons.go"}
 
 // addons lists each add-on with the other add-ons that it may import. They must stand above it, which rules out cycles.
 var addons = []struct{ name, imports string }{
@@ -58,11 +58,11 @@ var addons = []struct{ name, imports string }{
 	{"s3", ""},
 	{"backup", "s3"},
 	{"models", ""},
-	{"cpython", "models"},
+	{"cpython", ""},
 	{"environments", "containers cpython"},
 	{"tables", "containers"},
 	{"python", "containers cpython environments models"},
-	{"slurm", "cpython environments python"},
+	{"slurm", "environments"},
 	{"porting", "containers cpython environments gpu python tables"},
 	{"commons", "porting tables"},
 	{"site", "commons tables"},
@@ -119,9 +119,9 @@ var confined = map[string][]string{
 	"github.com/Microsoft/go-winio":     {"addons/desktop/control"},
 	"fyne.io/systray":                   {"addons/desktop/trayapp"},
 	"github.com/google/jsonschema-go":   {}, // tests alone
-	"mvdan.cc/sh/v3":                    {"addons/slurm", "addons/environments/layers"},
+	"mvdan.cc/sh/v3":                    {"addons/environments/layers"},
 	"aead.dev/minisign":                 {"addons/desktop/update", "deploy/release", "addons/site/download"},
-	"net/http":                          {"lab/s3test", "addons/backup/backupapi", "addons/desktop/control", "addons/desktop/page", "addons/desktop/update", "addons/commons/power", "addons/commons/feed", "addons/commons/loans", "coordinator", "coordinator/addon", "coordinator/blobs", "coordinator/peers", "coordinator/front", "addons/certificates", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "addons/site", "coordinator/uploads", "coordinator/reclaim", "coordinator/members", "lab/coordinatortest", "lab/bench", "lab/sybil", "lab/processes", "internal/remote", "internal/remote/http", "internal/remote/proxy", "addons/site/tab", "lab/tabtest", "addons/mirror", "storage/parts", "addons/s3", "coordinator/gate", "addons/boinc/gateway", "addons/monitoring", "addons/monitoring/exporter", "addons/commons/logcopy", "addons/commons/forecasts", "addons/environments/tools", "addons/models"},
+	"net/http":                          {"lab/s3test", "addons/backup/backupapi", "addons/desktop/control", "addons/desktop/page", "addons/desktop/update", "addons/commons/power", "addons/commons/feed", "addons/commons/loans", "coordinator", "coordinator/addon", "coordinator/blobs", "coordinator/peers", "coordinator/front", "addons/certificates", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "addons/site", "coordinator/uploads", "coordinator/reclaim", "coordinator/members", "lab/coordinatortest", "lab/bench", "lab/trials", "lab/sybil", "lab/processes", "internal/remote", "internal/remote/http", "internal/remote/proxy", "addons/site/tab", "lab/tabtest", "addons/mirror", "storage/parts", "addons/s3", "coordinator/gate", "addons/boinc/gateway", "addons/monitoring", "addons/monitoring/exporter", "addons/commons/logcopy", "addons/commons/forecasts", "addons/environments/tools", "addons/models"},
 }
 
 var listImports = sync.OnceValues(func() ([]byte, error) {
@@ -358,6 +358,34 @@ func TestCommandsStayThin(t *testing.T) {
 			t.Errorf("%s has %d tokens, and the limit is %d; move its logic into a library", pkg, n, maxTokens)
 		}
 	}
+}
+
+// TestTheLaboratoryStaysOut limits how much of the laboratory is linked into sheaf, in tokens without comments and tests.
+func TestTheLaboratoryStaysOut(t *testing.T) {
+	const maxTokens = 50_000
+	linked := slices.DeleteFunc(reachedFrom(t, "cmd/sheaf"), func(pkg string) bool { return folder(pkg) != "lab" })
+	n := 0
+	for _, pkg := range linked {
+		n += countTokens(t, pkg)
+	}
+	t.Logf("%d tokens in %s", n, linked)
+	if n > maxTokens {
+		t.Errorf("the limit is %d; move what only developers need to sheaf-lab", maxTokens)
+	}
+}
+
+// reachedFrom returns a package and everything that it imports, directly or not.
+func reachedFrom(t *testing.T, pkg string) []string {
+	all := imports(t)
+	reached := []string{pkg}
+	for i := 0; i < len(reached); i++ {
+		for _, path := range all[reached[i]] {
+			if !slices.Contains(reached, local(path)) {
+				reached = append(reached, local(path))
+			}
+		}
+	}
+	return reached
 }
 
 func countTokens(t *testing.T, dir string) (n int) {

@@ -45,16 +45,20 @@ func listsOf(n *kong.Node) []list {
 	for _, argument := range n.Positional {
 		options = append(options, entry{argument.Summary(), argument.Help})
 	}
-	for _, f := range n.Flags {
-		if !f.Hidden {
-			options = append(options, entry{f.String(), kong.DefaultHelpValueFormatter(f.Value)})
-		}
-	}
-	lists := []list{{"Commands", commands}, {"Options", options}}
+	lists := []list{{"Commands", commands}, {"Options", append(options, flagEntries(n)...)}}
 	if n.Parent == nil {
 		lists = append(lists, list{"Settings of sheaf client set", settingEntries()}, list{"Environment", environment(n)})
 	}
 	return slices.DeleteFunc(lists, func(l list) bool { return len(l.entries) == 0 })
+}
+
+func flagEntries(n *kong.Node) (entries []entry) {
+	for _, f := range n.Flags {
+		if !f.Hidden {
+			entries = append(entries, entry{f.String(), kong.DefaultHelpValueFormatter(f.Value)})
+		}
+	}
+	return entries
 }
 
 func settingEntries() (entries []entry) {
@@ -92,16 +96,16 @@ var variables = map[string]string{
 	"SHEAF_KERNELS":        "The CPU code for matrix products, such as avx2. The default is the fastest code that the CPU supports.",
 	"SHEAF_NODE_NAME":      "The name of the physical machine, for a client in a container. Clusters see only a hash of it.",
 	"SHEAF_PARENT":         "In the env of a job with an image: the inputs that a command may also reach as ../NAME, separated by colons.",
+	"SHEAF_CLUSTER_PATHS":  "In the env of a job imported from Slurm: the paths on that cluster whose directories a task starts with.",
 	"SHEAF_CORES":          "In a native task with limits.cores or another key for long tasks: its number of cores.",
 	"SHEAF_POOLS":          "In the env of a job with requirements: concurrent lets all workers of a process pool take items at once.",
 	"SHEAF_PROGRAM":        "The sheaf executable that the Python package runs.",
-	"SHEAF_PYTHON":         "The path of python.wasm, the runtime for scripts.",
+	"SHEAF_PYTHON":         "Your own build of python.wasm, to use instead of the one in the program.",
 	"SHEAF_ACME_EAB_KID":   "The key ID for a coordinator's ACME external account binding.",
 	"SHEAF_ACME_EAB_HMAC":  "The HMAC key for a coordinator's ACME external account binding, in base64url.",
 	"SHEAF_S3_ACCESS_KEY":  "The access key for a coordinator's S3 bucket.",
 	"SHEAF_S3_SECRET_KEY":  "The secret key for a coordinator's S3 bucket.",
 	"SHEAF_TRUST_LOCK":     "If 1, Sheaf may build the source packages in a recorded lock, which runs their code on this machine.",
-	"SHEAF_WITHOUT_PYTHON": "If set, pip installs Sheaf from source without building python.wasm.",
 	"WASI_SDK_PATH":        "The WASI SDK that sheaf cc and sheaf c++ use, unless SHEAF_CLANG is set.",
 	"XDG_CACHE_HOME":       "On Linux and Windows, Sheaf keeps compiled code, images and local results in the sheaf subdirectory of this directory. The default is ~/.cache on Linux. On Windows, the cache is otherwise beside the data.",
 	"XDG_DATA_HOME":        "Sheaf keeps keys and data in the sheaf subdirectory of this directory. The default is ~/.local/share, or %LOCALAPPDATA% on Windows.",

@@ -168,7 +168,7 @@ func runOn(t *testing.T, backend publisher.Backend, dir string, cancel bool) str
 	}
 	check(err)
 	if folder, err := publisher.ReadChainFolder(out); err == nil {
-		fetched, _, err := folder.Table(table.Reader{})
+		fetched, err := folder.Table(table.Reader{})
 		if err != nil || len(fetched.Rows) != len(rows.Rows) {
 			t.Errorf("%s on %T: the table has %d rows, but %d were fetched (%v)", dir, backend, len(rows.Rows), len(fetched.Rows), err)
 		}

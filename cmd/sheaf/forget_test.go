@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/mirror"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/fullnode"
 	"github.com/sheafgrid/sheaf/coordinator"
 	"github.com/sheafgrid/sheaf/coordinator/admin"
@@ -61,7 +62,7 @@ func coordinatorWithClock() {
 		}
 		ahead.Store((25 * time.Hour).Milliseconds())
 	}()
-	ctx, stop := rootContext()
+	ctx, stop := cli.RootContext()
 	defer stop()
 	var node *coordinator.Coordinator
 	if err == nil {

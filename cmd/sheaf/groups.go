@@ -13,7 +13,7 @@ type appCommand struct {
 	Build   porting.BuildCommand    `cmd:"" help:"Check whether volunteers can run a program."`
 	Check   porting.CheckCommand    `cmd:"" help:"Try some tasks of a job here, and see whether the job is ready for volunteers."`
 	Publish projects.PublishCommand `cmd:"" help:"Publish a program in a project."`
-	Python  python.RuntimeCommand   `cmd:"" help:"Show the runtime for Python scripts, or fetch it from a cluster."`
+	Python  python.RuntimeCommand   `cmd:"" help:"Show the runtime for Python scripts."`
 
 	Environment porting.EnvironmentCommand `cmd:"" help:"Build the environment that a job needs, and list its packages."`
 }

@@ -5,20 +5,19 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"io/fs"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/sheafgrid/sheaf/examples"
+	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/lab/faults"
 	"github.com/sheafgrid/sheaf/lab/histories"
 	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -62,31 +61,34 @@ func (f atProcesses) Do(ctx context.Context, node int, method, path string, body
 	return b, err
 }
 
-// processFaults are done to the leader, again and again, until ctx ends; each
-// mends what it did.
-var processFaults = []struct {
-	name string
-	do   func(ctx context.Context, f *processes.Cluster, lead *processes.Process, rnd *rand.Rand) error
-}{
-	{"kill -9 of the leader", func(ctx context.Context, f *processes.Cluster, lead *processes.Process, rnd *rand.Rand) error {
-		lead.Kill()
-		wait(ctx, rnd, 500*time.Millisecond)
-		return f.Start(lead)
-	}},
-	{"SIGSTOP of the leader", func(ctx context.Context, _ *processes.Cluster, lead *processes.Process, rnd *rand.Rand) error {
-		if err := lead.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-			return err
-		}
-		time.Sleep(time.Duration(200+rnd.IntN(2500)) * time.Millisecond) // a stopped process is no event to wait for
-		return lead.Cmd.Process.Signal(syscall.SIGCONT)
-	}},
+// A processFault hits the leader again and again, without waiting for the last victim to catch up.
+type processFault struct {
+	kind        faults.Kind
+	least, most time.Duration
 }
 
-func wait(ctx context.Context, rnd *rand.Rand, about time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Duration(rnd.Int64N(int64(2 * about)))):
+var processFaults = []processFault{
+	{faults.Killed, 0, time.Second},
+	{faults.Frozen, 200 * time.Millisecond, 2700 * time.Millisecond},
+}
+
+// repeat injects the fault until ctx ends, and leaves the cluster whole.
+func (f processFault) repeat(ctx context.Context, h *faults.Harness) error {
+	upTo := func(most time.Duration) time.Duration { return time.Duration(h.Rand.Int64N(int64(most))) }
+	for pace.Sleep(ctx, upTo(800*time.Millisecond)) {
+		leader := h.Leader()
+		if leader == nil {
+			continue
+		}
+		if err := f.kind.Begin(ctx, h.Cluster, leader); err != nil {
+			return err
+		}
+		time.Sleep(f.least + upTo(f.most-f.least)) // the length of the fault
+		if err := f.kind.End(ctx, h.Cluster, leader); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 // R1, R2, C1: what real processes answer, with their files on a real disk, is
@@ -104,14 +106,14 @@ func TestLinearizableProcesses(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, fault := range processFaults {
-		t.Run(fault.name, func(t *testing.T) {
+		t.Run(string(fault.kind), func(t *testing.T) {
 			f := startFleet(t)
 			var sum histories.History
 			for i := range uint64(*processHistories) {
-				h := processHistory(t, f, seed+i, program, fault.do)
+				h := processHistory(t, f, seed+i, program, fault)
 				sum.Operations, sum.Accepted, sum.Copies = sum.Operations+h.Operations, sum.Accepted+h.Accepted, sum.Copies+h.Copies
 			}
-			fmt.Printf("%-28s %5d histories, %7d operations, %6d accepted results, %5d copies\n", fault.name, *processHistories, sum.Operations, sum.Accepted, sum.Copies)
+			fmt.Printf("%-28s %5d histories, %7d operations, %6d accepted results, %5d copies\n", fault.kind, *processHistories, sum.Operations, sum.Accepted, sum.Copies)
 		})
 	}
 }
@@ -137,34 +139,19 @@ func startFleet(t *testing.T) *processes.Cluster {
 	return f
 }
 
-func processHistory(t *testing.T, f *processes.Cluster, seed uint64, program []byte, do func(context.Context, *processes.Cluster, *processes.Process, *rand.Rand) error) *histories.History {
+func processHistory(t *testing.T, f *processes.Cluster, seed uint64, program []byte, fault processFault) *histories.History {
 	t.Helper()
 	v, err := f.View(f.Coordinators[0].URL)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rnd := rand.New(rand.NewPCG(seed, 3))
+	harness := faults.New(&app{Context: t.Context(), Stdout: t.Output()}, f, seed)
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16}}
 	defer client.CloseIdleConnections()
 	cfg := histories.Config{Seed: seed, Cluster: v.Cluster, Program: program, Steps: 40}
-	h, err := histories.Run(t.Context(), cfg, atProcesses{f, client}, func(ctx context.Context) error {
-		for {
-			wait(ctx, rnd, 400*time.Millisecond)
-			if ctx.Err() != nil {
-				return nil
-			}
-			if lead := f.Leader(); lead != nil {
-				if err := do(ctx, f, lead, rnd); err != nil {
-					return err
-				}
-			}
-		}
-	})
+	h, err := histories.Run(t.Context(), cfg, atProcesses{f, client}, func(ctx context.Context) error { return fault.repeat(ctx, harness) })
 	if err == nil {
-		var equal bool
-		if equal, _, err = f.SameState(t.Context()); err == nil && !equal {
-			err = errors.New("R3: the coordinators have different states")
-		}
+		err = harness.CheckStates(t.Context())
 	}
 	if err != nil {
 		t.Fatalf("seed %d: %v\nonce more: go test ./cmd/sheaf -run %q -args -process-histories=1 -process-seed=%d", seed, err, t.Name(), seed)

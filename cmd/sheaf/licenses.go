@@ -3,9 +3,9 @@ package main
 import (
 	"io"
 
+	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/licenses"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 )
 
 type licensesCommand struct{}

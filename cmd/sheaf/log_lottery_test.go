@@ -86,7 +86,7 @@ func forgedServer(t *testing.T, log string, s *sheaves.Sheaf) string {
 		}
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc(protocol.PathCluster, tell(protocol.ClusterView{Cluster: forgedCluster, Protocol: protocol.Version, Time: 2 * day}))
+	mux.HandleFunc(protocol.PathCluster, tell(protocol.ClusterView{Cluster: forgedCluster, Protocol: protocol.Version, Samples: true, Time: 2 * day}))
 	mux.Handle(protocol.PathLog, http.StripPrefix(protocol.PathLog, http.FileServer(http.Dir(log))))
 	mux.HandleFunc("/v1/jobs/{job}/levels/0/sheaves", func(w http.ResponseWriter, r *http.Request) {
 		if r.PathValue("job") != s.Job.String() { // of the other jobs there is no evidence, as yet

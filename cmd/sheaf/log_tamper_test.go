@@ -243,7 +243,7 @@ func TestTamperingIsFoundAndNamed(t *testing.T) {
 	if out, code := honest(t).verify(); code != terminal.ExitOK || !strings.Contains(out, looked) {
 		t.Fatalf("an honest log: exit %d\n%s", code, out)
 	}
-	docs, err := os.ReadFile(filepath.Join("..", "..", "docs", "trust", "log.md"))
+	docs, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "log.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -256,7 +256,7 @@ func TestTamperingIsFoundAndNamed(t *testing.T) {
 				t.Errorf("exit %d, want %d and %q in\n%s", code, terminal.ExitInvalid, c.fault, out)
 			}
 			if !bytes.Contains(docs, []byte("| "+c.fault+" |")) {
-				t.Errorf("docs/trust/log.md does not say what %q is", c.fault)
+				t.Errorf("docs/reference/log.md does not say what %q is", c.fault)
 			}
 		})
 	}

@@ -15,7 +15,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -37,7 +36,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/lab/bench"
 	"github.com/sheafgrid/sheaf/lab/demo"
-	"github.com/sheafgrid/sheaf/lab/simulate"
 	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -65,7 +63,6 @@ type commands struct {
 	Operator    operator.Command            `cmd:"" help:"Administer a cluster."`
 	Demo        demo.Command                `cmd:"" help:"See a whole cluster at work on this machine, with a cheating volunteer and failing machines."`
 	Bench       bench.Command               `cmd:"" help:"Measure Sheaf on this machine."`
-	Sim         simulate.Command            `cmd:"" help:"Simulate cheating volunteers, shared clusters, and volunteers' machines."`
 	Version     versionCommand              `cmd:"" help:"Print the version."`
 	Licenses    licensesCommand             `cmd:"" help:"Print the licenses of Sheaf and of the software in it."`
 	Completion  completionCommand           `cmd:"" help:"Print a script that makes your shell complete commands and flags."`
@@ -87,7 +84,7 @@ func main() {
 	if isBusy(os.Args[1:]) {
 		platform.WidenTimerSlack()
 	}
-	ctx, stop := rootContext()
+	ctx, stop := cli.RootContext()
 	defer stop()
 	ctx = desktop.Managed(ctx)
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
@@ -136,14 +133,11 @@ func newParser(grammar any, stdout, stderr io.Writer, exit func(code int), overr
 	if _, people := screen.Width(); people {
 		stdout = screen.StdoutFile() // kong needs the file itself to measure the terminal
 	}
-	for kind := reflect.Int; kind <= reflect.Float64; kind++ {
-		overrides = append(overrides, kong.KindMapper(kind, kong.MapperFunc(readNumber)))
-	}
+	overrides = append(overrides, cli.ValueReaders()...)
 	parser, err := kong.New(grammar, append([]kong.Option{
 		kong.Name("sheaf"), kong.Description(description), kong.Writers(stdout, stderr),
 		kong.Exit(exit), kong.Help(printHelp), kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 		kong.BindTo(clientLab{}, (*desktop.Lab)(nil)),
-		kong.NamedMapper("bytes", kong.MapperFunc(readBytes)), kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(readTime)),
 		kong.TypeMapper(reflect.TypeFor[task.Key](), kong.MapperFunc(readKey)),
 		kong.Vars{"dataHome": userdir.Data(), "clientHere": desktop.DefaultData(), "accountFile": userdir.AccountFile(), "engines": porting.EngineNames(), "kernels": strings.Join(bench.SandboxParts(), ", ")},
 	}, overrides...)...)

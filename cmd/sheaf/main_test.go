@@ -26,9 +26,11 @@ import (
 	"github.com/sheafgrid/sheaf/addons/containers/greeter"
 	"github.com/sheafgrid/sheaf/addons/desktop"
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
+	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/lab"
 	"github.com/sheafgrid/sheaf/lab/certtest"
 	"github.com/sheafgrid/sheaf/lab/freeport"
 	"github.com/sheafgrid/sheaf/lab/gputest"
@@ -65,12 +67,13 @@ func TestMain(m *testing.M) {
 	}
 	testscript.Main(m, map[string]func(){
 		"sheaf": func() {
-			ctx, stop := rootContext()
+			ctx, stop := cli.RootContext()
 			defer stop()
 			go watchForInterrupt(stop)
 			os.Exit(run(desktop.Managed(ctx), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 		},
-		withClock: coordinatorWithClock,
+		"sheaf-lab": func() { os.Exit(lab.Main()) },
+		withClock:   coordinatorWithClock,
 	})
 }
 
@@ -112,12 +115,8 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 				e.Setenv("GOFLAGS", os.Getenv("GOFLAGS"))
 				e.Setenv("GOCACHE", strings.TrimSpace(string(cache)))
 			}
-			if *writeReleased != "" {
-				e.Setenv("PATH", filepath.Dir(*lastRelease)+":"+e.Getenv("PATH"))
-			}
 			e.Values[jarsKey{}] = map[string]http.CookieJar{}
 			e.Setenv(sandbox.Urgent, "1")
-			e.Setenv("PYTHON_WASM", os.Getenv("SHEAF_PYTHON"))
 			e.Setenv("BOINC", *boincSource)
 			e.Setenv("GOGC", "400") // hundreds of commands run for a moment each: collecting garbage is a fifth of it
 			e.Setenv("XDG_DATA_HOME", filepath.Join(e.WorkDir, "home"))
@@ -148,13 +147,8 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 			return os.CopyFS(filepath.Join(e.WorkDir, "examples"), examples.Files())
 		},
 		Condition: func(name string) (bool, error) {
-			if release, ok := strings.CutPrefix(name, "listing:"); ok { // see .ci/list-released.sh
-				return *writeReleased != "" && filepath.Base(filepath.Dir(*lastRelease)) == release, nil
-			}
 			switch name {
 			case "namespaces":
-			case "python":
-				return os.Getenv("SHEAF_PYTHON") != "", nil
 			case "lavapipe":
 				return gputest.LavapipeFile() != "", nil
 			case "slow":
@@ -170,11 +164,10 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"flip": flip, "cut": cut, "jobid": jobID, "resultroot": resultRoot, "accepted": accepted, "field": field, "appears": appears,
-			"fill": fill, "atmost": atMost, "grid": grid, "says": says, "further": further, "served": served, "fields": fields,
+			"fill": fill, "atmost": atMost, "grid": grid, "says": says, "further": further, "served": served,
 			"spoil": spoil, "unbase64": unbase64,
 			"certificates": certificates,
 			"expand":       expandFile,
-			"routes":       routes,
 			"walk":         walk,
 			"browse":       browse,
 			"online":       online,

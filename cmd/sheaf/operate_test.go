@@ -51,7 +51,7 @@ func loadedBy(t *testing.T, replicate int, program string) *bench.LoadedCluster 
 		t.Fatal(err)
 	}
 	b.Binary = cmp.Or(program, b.Binary)
-	if program == "" { // an upgrade from a release mixes the default timings
+	if program == "" { // upgrades are tested with the default timing
 		b.NodeFlags = []string{"--timing", "lan"}
 	}
 	if err := b.Prepare(t.Context()); err != nil {

@@ -1,313 +1,170 @@
 package main
 
 import (
-	"bytes"
-	"cmp"
+	"context"
 	"encoding/json"
-	"flag"
-	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/printer"
-	"go/token"
-	"io"
-	"maps"
-	"net/http"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/alecthomas/kong"
-	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/sheafgrid/sheaf/lab"
+	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/cluster"
+	"github.com/sheafgrid/sheaf/publisher/table"
+	"github.com/sheafgrid/sheaf/task"
 )
 
-// The files in testdata/released list what any release has offered. A release may add lines, but none may go.
-// .ci/list-released.sh compiles this file in each release's source, so it must not use other files of today's tests.
-var writeReleased = flag.String("write-released", "", "add what the program offers to the lists in this directory, instead of checking them")
+// The guide to Go shows these names, besides those in examples/golang, which another test builds and runs.
+var (
+	_ = cluster.Config{Sample: -1, Timeout: 1}
+	_ = []any{publisher.Verify, publisher.VerifyChain, table.Row{}, publisher.JobFile{}.Python, publisher.CommandLine{}.Python}
 
-// holdReleased returns the lines of a list that the program does not offer.
-func holdReleased(t interface{ Fatal(...any) }, name string, offered map[string]bool) (gone []string) {
-	path := filepath.Join(cmp.Or(*writeReleased, "testdata/released"), name)
-	b, err := os.ReadFile(path)
-	for line := range strings.Lines(string(b)) {
-		if line = strings.TrimSpace(line); line != "" && !offered[line] {
-			gone = append(gone, line)
-		}
-	}
-	if *writeReleased != "" {
-		all := slices.AppendSeq(gone, maps.Keys(offered))
-		slices.Sort(all)
-		gone, err = nil, os.WriteFile(path, []byte(strings.Join(all, "\n")+"\n"), 0o644)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return gone
-}
+	_ func(publisher.Backend, context.Context, task.JobID, string) error = publisher.Backend.Fetch
+	_ func(publisher.Backend, context.Context, task.JobID) error         = publisher.Backend.Cancel
+)
 
-func TestReleasedSurface(t *testing.T) {
-	for name, offered := range map[string]func(*testing.T) map[string]bool{
-		"commands.txt": commandLines, "exports.txt": exports, "api.txt": routesAndFields, "python.txt": pythonNames,
+// What the manual of the last release shows is still there. The release's source lies beside its program.
+func TestReleasedManualHolds(t *testing.T) {
+	then, now := os.DirFS(filepath.Dir(releasedProgram(t))), os.DirFS("../..")
+	for name, list := range map[string]func(*testing.T, fs.FS) []string{
+		"the HTTP API": routesAndFields, "the Python package": pythonNames,
 	} {
-		t.Run(name, func(t *testing.T) {
-			for _, line := range holdReleased(t, name, offered(t)) {
-				t.Errorf("%q was released, and is gone", line)
+		offered := list(t, now)
+		for _, item := range list(t, then) {
+			if !slices.Contains(offered, item) {
+				t.Errorf("%s has lost %s", name, item)
 			}
-		})
+		}
 	}
-}
 
-// commandLines lists each command with each of its flags and arguments.
-func commandLines(t *testing.T) map[string]bool {
-	parser, err := newParser(&commands{}, io.Discard, io.Discard, func(int) {})
+	manual := textOf(t, then, "docs/use", ".md") + textOf(t, then, "docs/run", ".md") + textOf(t, then, "docs/reference", ".md")
+	manual = strings.Replace(manual, textOf(t, then, "docs/reference", "formats.md"), "", 1) // other tests open stored data
+	offered := jsonFields(t, now)
+	for field := range jsonFields(t, then) {
+		if !offered[field] && strings.Contains(manual, "`"+field+"`") {
+			t.Errorf("the JSON field %s is gone", field)
+		}
+	}
+
+	root, err := commandTree()
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := map[string]bool{}
-	var visit func(n *kong.Node, above string)
-	visit = func(n *kong.Node, above string) {
-		for _, name := range append([]string{n.Name}, n.Aliases...) {
-			path := strings.TrimSpace(above + " " + name)
-			all[path] = true
-			for _, f := range n.Flags {
-				all[path+" --"+f.Name] = true
-				if f.Short != 0 {
-					all[path+" -"+string(f.Short)] = true
-				}
-				for _, variable := range f.Envs {
-					all[path+" $"+variable] = true
-				}
-				for _, alias := range f.Aliases {
-					all[path+" --"+alias] = true
-				}
-			}
-			for i, p := range n.Positional { // an argument's name is only wording
-				argument := fmt.Sprintf("<%d>", i+1)
-				if p.Target.Kind() == reflect.Slice {
-					argument += " ..."
-				}
-				if !p.Required {
-					argument = "[" + argument + "]"
-				}
-				all[path+" "+argument] = true
-			}
-			for _, child := range n.Children {
-				visit(child, path)
-			}
+	sections := regexp.MustCompile(`\n#+ sheaf `).Split(textOf(t, then, "docs/reference/commands.md", ""), -1)
+	for _, section := range sections[1:] {
+		if command, _, _ := strings.Cut(section, "\n"); movedToLab.MatchString(command) {
+			checkCommand(t, labTree(t), section)
+		} else {
+			checkCommand(t, root, section)
 		}
 	}
-	visit(parser.Model.Node, "")
-	return all
 }
 
-// exports lists what programs that import Sheaf's packages may use, with its types.
-func exports(t *testing.T) map[string]bool {
-	all := map[string]bool{}
-	for _, pkg := range []string{"task", "protocol", "publisher", "validation"} {
-		paths, err := filepath.Glob(filepath.Join("..", "..", pkg, "*.go"))
-		if err != nil || len(paths) == 0 {
-			t.Fatal(pkg, err)
+// movedToLab matches the commands that are now in sheaf-lab, as the changelog says. They must be there with all their flags.
+var movedToLab = regexp.MustCompile(`^sim\b|^bench (?:kill|soak|state|failover|abuse|client|python|image|hosts|partners|short|chain|stream|trust|attack|replace|boinc)\b`)
+
+func labTree(t *testing.T) *kong.Node {
+	parser, err := lab.Parser(&lab.Commands{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parser.Model.Node
+}
+
+// checkCommand looks for the command and the flags that a section of the reference describes.
+func checkCommand(t *testing.T, node *kong.Node, section string) {
+	command, text, _ := strings.Cut(section, "\n")
+	for word := range strings.FieldsSeq(command) {
+		i := slices.IndexFunc(node.Children, func(n *kong.Node) bool { return n.Name == word || slices.Contains(n.Aliases, word) })
+		if i < 0 {
+			t.Errorf("sheaf %s is gone", command)
+			return
 		}
-		for _, path := range paths {
-			if strings.HasSuffix(path, "_test.go") {
+		node = node.Children[i]
+	}
+	flags := slices.Concat(node.AllFlags(false)...)
+	if node.DefaultCmd != nil {
+		flags = append(flags, node.DefaultCmd.Flags...)
+	}
+	for _, name := range matches("`(?:-\\w, )?--([\\w-]+)", text) { // in its table, or in a link to shared flags
+		if !slices.ContainsFunc(flags, func(f *kong.Flag) bool { return f.Name == name || slices.Contains(f.Aliases, name) }) {
+			t.Errorf("sheaf %s has lost --%s", command, name)
+		}
+	}
+}
+
+// routesAndFields lists each route, and each field of its answers at any depth. The names of schemas may change.
+func routesAndFields(t *testing.T, source fs.FS) (all []string) {
+	var api struct {
+		Paths      map[string]map[string]json.RawMessage
+		Components struct {
+			Schemas map[string]struct{ Properties map[string]json.RawMessage }
+		}
+	}
+	if err := json.Unmarshal([]byte(textOf(t, source, "coordinator/httpapi/openapi.json", "")), &api); err != nil {
+		t.Fatal(err)
+	}
+	var visit func(path string, description json.RawMessage, above []string)
+	visit = func(path string, description json.RawMessage, above []string) {
+		all = append(all, path)
+		for _, schema := range matches(`#/components/schemas/(\w+)`, string(description)) {
+			if slices.Contains(above, schema) {
 				continue
 			}
-			f, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-			if err != nil {
-				t.Fatal(err)
+			for field, below := range api.Components.Schemas[schema].Properties {
+				visit(path+" ."+field, below, append(slices.Clip(above), schema))
 			}
-			for _, d := range f.Decls {
-				exported(d, func(name string, of ast.Expr) {
-					if of == nil {
-						all[pkg+"."+name] = true
-					} else {
-						all[pkg+"."+name+" "+typeText(of)] = true
-					}
-				})
-			}
+		}
+	}
+	for path, methods := range api.Paths {
+		for method, description := range methods {
+			visit(method+" "+path, description, nil)
 		}
 	}
 	return all
 }
 
-// exported names what a declaration exports: functions, methods and fields with
-// their types, the others by name.
-func exported(d ast.Decl, found func(name string, of ast.Expr)) {
-	switch d := d.(type) {
-	case *ast.FuncDecl:
-		name := d.Name.Name
-		if d.Recv != nil {
-			receiver := strings.TrimPrefix(typeText(d.Recv.List[0].Type), "*")
-			if !ast.IsExported(receiver) {
-				return
-			}
-			name = receiver + "." + name
-		}
-		if d.Name.IsExported() {
-			found(name, d.Type)
-		}
-	case *ast.GenDecl:
-		for _, s := range d.Specs {
-			switch s := s.(type) {
-			case *ast.ValueSpec:
-				for _, n := range s.Names {
-					if n.IsExported() {
-						found(n.Name, nil)
-					}
-				}
-			case *ast.TypeSpec:
-				if !s.Name.IsExported() {
-					continue
-				}
-				found(s.Name.Name, nil)
-				if of, ok := s.Type.(*ast.StructType); ok {
-					for _, field := range of.Fields.List {
-						for _, n := range field.Names {
-							if n.IsExported() {
-								found(s.Name.Name+"."+n.Name, field.Type)
-							}
-						}
-					}
-				}
-			}
-		}
-	}
+func pythonNames(t *testing.T, source fs.FS) []string {
+	_, list, _ := strings.Cut(textOf(t, source, "publisher/python/sheaf/__init__.py", ""), "__all__")
+	return matches(`"(\w+)"`, list)
 }
 
-// typeText is a type as source, without the names of a function's parameters.
-func typeText(e ast.Expr) string {
-	if f, ok := e.(*ast.FuncType); ok {
-		bare := func(l *ast.FieldList) *ast.FieldList {
-			if l == nil {
-				return nil
-			}
-			out := &ast.FieldList{Opening: 1, Closing: 1}
-			for _, field := range l.List {
-				for range max(1, len(field.Names)) {
-					out.List = append(out.List, &ast.Field{Type: field.Type})
-				}
-			}
-			return out
-		}
-		e = &ast.FuncType{Params: bare(f.Params), Results: bare(f.Results)}
+func jsonFields(t *testing.T, source fs.FS) map[string]bool {
+	fields := map[string]bool{}
+	for _, name := range matches(`json:"(\w+)`, textOf(t, source, ".", ".go")) {
+		fields[name] = true
 	}
-	var b bytes.Buffer
-	if err := printer.Fprint(&b, token.NewFileSet(), e); err != nil {
-		return err.Error()
-	}
-	return strings.Join(strings.Fields(b.String()), " ")
+	return fields
 }
 
-// routesAndFields lists what is in the description of the HTTP interface, which
-// another test holds against the server.
-func routesAndFields(t *testing.T) map[string]bool {
-	b, err := os.ReadFile(filepath.Join("..", "..", "coordinator", "httpapi", "openapi.json"))
+// matches returns the first group of each match of a pattern.
+func matches(pattern, text string) (found []string) {
+	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		found = append(found, m[1])
+	}
+	return found
+}
+
+// textOf joins the files at or below root whose names end in suffix, apart from tests.
+func textOf(t *testing.T, source fs.FS, root, suffix string) string {
+	t.Helper()
+	var text strings.Builder
+	err := fs.WalkDir(source, root, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() || !strings.HasSuffix(path, suffix) || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		b, err := fs.ReadFile(source, path)
+		text.Write(b)
+		return err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var api struct {
-		Paths map[string]map[string]struct {
-			Parameters []struct{ Name, In string }
-		}
-		Components struct {
-			Schemas map[string]struct {
-				Properties map[string]struct{ Type any }
-			}
-		}
-	}
-	if err := json.Unmarshal(b, &api); err != nil {
-		t.Fatal(err)
-	}
-	all := map[string]bool{}
-	for path, methods := range api.Paths {
-		for method, o := range methods {
-			route := strings.ToUpper(method) + " " + path
-			all[route] = true
-			for _, p := range o.Parameters {
-				all[route+" "+p.In+" "+p.Name] = true
-			}
-		}
-	}
-	for name, s := range api.Components.Schemas {
-		for field := range s.Properties {
-			all[name+"."+field] = true
-		}
-	}
-	return all
+	return text.String()
 }
-
-// pythonNames lists the public names of the Python package, which the first release did not have.
-func pythonNames(*testing.T) map[string]bool {
-	source, _ := os.ReadFile("../../publisher/python/sheaf/__init__.py")
-	_, list, _ := strings.Cut(string(source), "__all__")
-	all := map[string]bool{}
-	for _, name := range regexp.MustCompile(`"(\w+)"`).FindAllStringSubmatch(list, -1) {
-		all["sheaf."+name[1]] = true
-	}
-	return all
-}
-
-// routes requests the routes in a file, which are those outside the description of the HTTP interface, such as the site's
-// and BOINC's. Each that a release served must still be served.
-func routes(ts *testscript.TestScript, _ bool, args []string) {
-	offered := map[string]bool{}
-	for line := range strings.Lines(ts.ReadFile(args[0])) {
-		method, path, _ := strings.Cut(strings.TrimSpace(line), " ")
-		request, err := http.NewRequest(method, ts.Getenv("SHEAF_SERVER")+os.Expand(path, ts.Getenv), nil)
-		ts.Check(err)
-		answer, err := http.DefaultClient.Do(request)
-		ts.Check(err)
-		ts.Check(answer.Body.Close())
-		if answer.StatusCode != http.StatusNotFound && answer.StatusCode != http.StatusMethodNotAllowed {
-			offered[fmt.Sprint(method, " ", path)] = true
-		}
-	}
-	if gone := holdReleased(fatal{ts}, args[0], offered); gone != nil {
-		ts.Fatalf("these routes were released, and are gone: %q", gone)
-	}
-}
-
-// fields holds the JSON that the last command printed against the released one:
-// each field that it had must be there. What differs from run to run is a value,
-// and a list has the fields of all of its elements. Further arguments are prefixes of fields that depend on timing, and
-// are not added to the list.
-func fields(ts *testscript.TestScript, _ bool, args []string) {
-	if len(args) == 0 {
-		ts.Fatalf("usage: fields NAME [PREFIX...]")
-	}
-	offered := map[string]bool{}
-	var visit func(path string, v any)
-	visit = func(path string, v any) {
-		switch v := v.(type) {
-		case map[string]any:
-			for name, below := range v {
-				offered[path+"."+name] = true
-				visit(path+"."+name, below)
-			}
-		case []any:
-			for _, below := range v {
-				visit(path+"[]", below)
-			}
-		}
-	}
-	for d := json.NewDecoder(strings.NewReader(ts.ReadFile("stdout"))); d.More(); {
-		var v any
-		ts.Check(d.Decode(&v))
-		visit("", v)
-	}
-	for _, prefix := range args[1:] {
-		maps.DeleteFunc(offered, func(field string, _ bool) bool { return *writeReleased != "" && strings.HasPrefix(field, prefix) })
-	}
-	for _, line := range holdReleased(fatal{ts}, filepath.Join("json", args[0]+".txt"), offered) {
-		ts.Logf("%s was a field of the released program's answer, and is gone", line)
-		defer ts.Fatalf("fields are gone")
-	}
-}
-
-type fatal struct{ *testscript.TestScript }
-
-func (f fatal) Fatal(args ...any) { f.Check(args[0].(error)) }

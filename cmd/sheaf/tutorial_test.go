@@ -9,20 +9,20 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/sheafgrid/sheaf/lab/slow"
 )
 
 // TestTutorial runs the tutorial's commands on free ports, and expects every line of output that the page shows.
 func TestTutorial(t *testing.T) {
-	if os.Getenv("SHEAF_PYTHON") == "" {
-		t.Skip("needs SHEAF_PYTHON")
-	}
+	slow.Test(t)
 	page, err := os.ReadFile("../../docs/use/tutorial.md")
 	blocks := regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	if len(blocks) == 0 {
 		t.Fatal("the tutorial has no commands:", err)
 	}
 	translate := strings.NewReplacer("$ export ", "env ", "$ ", "exec ", ":7710", ":$P1", "--bootstrap", "--bootstrap --raft 127.0.0.1:$P2")
-	script := []byte("env SHEAF_PYTHON=$PYTHON_WASM\n")
+	var script []byte
 	for _, block := range blocks {
 		for line := range strings.Lines(block[1]) {
 			if strings.HasPrefix(line, "$ ") {

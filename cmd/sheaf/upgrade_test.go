@@ -3,12 +3,8 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -16,9 +12,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/coordinator/state"
-	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/lab/bench"
-	"github.com/sheafgrid/sheaf/lab/kernels"
 	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -144,7 +138,7 @@ func upgraded(t *testing.T, old, next string) {
 	}
 }
 
-// reclaimBesideAnOldNode checks that the two upgraded nodes can reclaim space, whether or not n3 can.
+// reclaimBesideAnOldNode checks that an upgraded leader has all nodes reclaim space.
 func reclaimBesideAnOldNode(ctx context.Context, t *testing.T, b *bench.LoadedCluster) {
 	t.Helper()
 	leader := b.Coordinators[0]
@@ -157,8 +151,7 @@ func reclaimBesideAnOldNode(ctx context.Context, t *testing.T, b *bench.LoadedCl
 	}); err != nil {
 		t.Fatal(err)
 	}
-	err := operator("operator", "storage", "--reclaim")
-	if err != nil && (strings.Count(err.Error(), "did not finish") != 1 || !strings.Contains(err.Error(), "n3 did not finish")) {
+	if err := operator("operator", "storage", "--reclaim"); err != nil {
 		t.Error(err)
 	}
 }
@@ -188,9 +181,6 @@ func tooOld(ctx context.Context, t *testing.T, b *bench.LoadedCluster, old, next
 	}
 }
 
-// volunteersJob is done by real volunteers within seconds.
-const volunteersJob = "examples/means/job.yaml"
-
 // done waits until a job is, and returns its root.
 func done(t *testing.T, f *processes.Cluster, job task.JobID) (root task.Digest) {
 	t.Helper()
@@ -201,196 +191,4 @@ func done(t *testing.T, f *processes.Cluster, job task.JobID) (root task.Digest)
 		t.Fatal(err)
 	}
 	return v.ResultRoot
-}
-
-// productsJob writes a job that clients of the first release cannot run, and that needs three accounts.
-func productsJob(t *testing.T) string {
-	t.Helper()
-	const job = `{project: products, program: products.wasm, args: [sheaf, f32, "64", "{to}"], split: {range: {from: 0, to: 4, step: 1}}, check: {replicate: 3}}`
-	dir := t.TempDir()
-	if err := errors.Join(os.WriteFile(filepath.Join(dir, "job.yaml"), []byte(job), 0o600), os.WriteFile(filepath.Join(dir, "products.wasm"), kernels.Products(), 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
-
-// opensFilesJob writes a job whose program would get contract w2 where the cluster has it, and that needs three accounts.
-func opensFilesJob(t *testing.T) string {
-	t.Helper()
-	program, err := filepath.Abs("../../internal/sandbox/testdata/ported.wasm")
-	if err != nil {
-		t.Fatal(err)
-	}
-	job := fmt.Sprintf(`{project: ported, program: %q, split: {range: {to: 1, step: 1}}, check: {replicate: 3}}`, program)
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "job.yaml"), []byte(job), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
-
-// Volunteers, publishers and coordinators of the last release and of this one work with each
-// other, and what the old programs wrote opens in the new ones.
-func TestOldAndNewProgramsMeet(t *testing.T) {
-	needsLong(t)
-	old := releasedProgram(t)
-	a := &app{Context: t.Context(), Stdout: io.Discard, Stderr: io.Discard, JSON: true}
-	f, end, err := processes.Temporary(a, t.TempDir(), "sheaf-meet-")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(end)
-	self := filepath.Join(f.Dir, "sheaf")
-	if err := errors.Join(os.Rename(f.Binary, self), os.CopyFS(filepath.Join(f.Dir, "examples"), examples.Files())); err != nil {
-		t.Fatal(err)
-	}
-	as := func(program string, args ...string) {
-		t.Helper()
-		f.Binary = program
-		if last, err := f.Command(t.Context(), args...); err != nil {
-			t.Errorf("%v\n%s", err, last)
-		}
-	}
-	submitFile := func(file, program string, by *processes.Process) task.JobID {
-		t.Helper()
-		f.Binary = program
-		args := []string{"job", "submit", file, "--json", "--server", by.URL, "--account", "publisher.key"}
-		if program == self { // releases have no private jobs
-			args = append(args, "--public")
-		}
-		last, err := f.Command(t.Context(), args...)
-		var v struct{ Job task.JobID }
-		if err != nil || json.Unmarshal(last, &v) != nil {
-			t.Fatalf("%v: %s", err, last)
-		}
-		return v.Job
-	}
-	// Releases do not know the key columns, which this program must leave out until the cluster has version 4.
-	named, _ := os.ReadFile(filepath.Join(f.Dir, volunteersJob))
-	unnamed, _, _ := strings.Cut(string(named), "columns:")
-	unnamed = strings.Replace(unnamed, "\npublic:", "\n# public:", 1) // their jobs are public anyway
-	jobFiles := map[string]string{self: volunteersJob, old: "examples/means/released.yaml"}
-	if err := os.WriteFile(filepath.Join(f.Dir, jobFiles[old]), []byte(unnamed), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	submit := func(program string, by *processes.Process) task.JobID {
-		return submitFile(jobFiles[program], program, by)
-	}
-	turn := func(p *processes.Process, program string) {
-		t.Helper()
-		interruptAndWait(p)
-		as(self, "operator", "restore", p.Name, "--data", t.TempDir(), "--fork") // as the previous program left it
-		f.Binary = program
-		if err := f.Start(p); err != nil {
-			t.Fatal(err)
-		}
-		if err := f.UntilCaughtUp(t.Context(), p, time.Minute); err != nil {
-			t.Fatal(f.Explain(p, err))
-		}
-	}
-
-	f.Binary = old
-	if err := f.AddCoordinators(t.Context(), 3); err != nil {
-		t.Fatal(err)
-	}
-	first, second, third := f.Coordinators[0], f.Coordinators[1], f.Coordinators[2]
-	for i, program := range []string{old, old, self} {
-		f.Binary = program
-		if _, err := f.AddClient(fmt.Sprint("v", i+1), "--cores", "1"); err != nil {
-			t.Fatal(err)
-		}
-	}
-	before := submit(old, first)
-	root := done(t, f, before)
-	oldCluster, err := f.View(first.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	oldHasProducts := oldCluster.Version >= 2 // they came with the same release
-	operator, servers := filepath.Join("n1", "operator.key"), strings.Join(f.URLs(), ",")
-	as(old, "job", "fetch", before.String(), "--out", "fetched", "--server", servers, "--account", "publisher.key")
-	as(old, "operator", "backup", "old.backup", "--account", operator, "--server", servers)
-
-	show := exec.CommandContext(t.Context(), self, "job", "show", before.String(), "--server", servers, "--account", "publisher.key")
-	show.Dir = f.Dir
-	if out, err := show.CombinedOutput(); err != nil || strings.Contains(string(out), "sheaf: ") {
-		t.Errorf("job show asks an old cluster for something new: %v: %s", err, out)
-	}
-
-	done(t, f, submitFile(opensFilesJob(t), self, first))
-
-	var jobs []task.JobID
-	turn(first, self)
-	jobs = append(jobs, submit(old, first), submit(self, second))
-	turn(second, self)
-	turn(first, old) // there is a way back
-	jobs = append(jobs, submit(self, first), submit(old, second))
-	turn(first, self)
-	turn(third, self)
-	products := submitFile(productsJob(t), self, third)
-	// Both old clients must hear before either is upgraded: two new clients are a majority, and end the job.
-	for _, c := range f.Clients[:2] {
-		var status []byte
-		if err := f.WaitFor(t.Context(), time.Minute, c.Name+" to hear that it is too old for matrix products", func() bool {
-			if oldHasProducts {
-				return true
-			}
-			status, _ = exec.CommandContext(t.Context(), old, "client", "status", "--data", filepath.Join(f.Dir, c.Name)).Output()
-			return strings.Contains(string(status), string(task.ReasonOutdated))
-		}); err != nil {
-			t.Errorf("%v; its status is:\n%s", f.Explain(c, err), status)
-		}
-	}
-	for _, c := range f.Clients[:2] { // in their folders, too
-		interruptAndWait(c)
-		f.Binary = self
-		if err := f.Start(c); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if done(t, f, products).IsZero() {
-		t.Error("the job with matrix products has no root")
-	}
-	jobs = append(jobs, submit(old, third))
-	for i, job := range jobs {
-		if got := done(t, f, job); got != root {
-			t.Errorf("job %d has the root %s, want %s", i, got, root)
-		}
-		as([]string{old, self}[i%2], "job", "fetch", job.String(), "--out", fmt.Sprint("fetched", i), "--server", servers, "--account", "publisher.key")
-	}
-	if equal, _, err := f.SameState(t.Context()); err != nil || !equal {
-		t.Errorf("the states are equal: %v, %v", equal, err)
-	}
-	// Old commands wait, too, for a cluster of which one coordinator has come back so far.
-	for _, p := range f.Coordinators {
-		interruptAndWait(p)
-	}
-	f.Binary = self
-	if err := f.Start(first); err != nil {
-		t.Fatal(err)
-	}
-	back := make(chan error, 1)
-	go func() {
-		time.Sleep(2 * time.Second)
-		back <- errors.Join(f.Start(second), f.Start(third))
-	}()
-	list := exec.CommandContext(t.Context(), old, "job", "list", "--server", first.URL, "--account", "publisher.key")
-	list.Dir = f.Dir
-	if out, err := list.CombinedOutput(); err != nil || !strings.Contains(string(out), before.String()) {
-		t.Errorf("%v: %s", err, out)
-	}
-	if err := <-back; err != nil {
-		t.Fatal(err)
-	}
-	as(self, "verify", "fetched")
-	as(self, "job", "fetch", before.String(), "--out", "fetched", "--server", servers, "--account", "publisher.key") // again, over it
-	as(self, "verify", "fetched0")
-	as(self, "verify", "fetched1")
-	as(self, "operator", "restore", "old.backup", "--data", "restored", "--fork")
-	as(self, "operator", "fsck", "restored")
-	for _, c := range f.Clients {
-		if !c.Running() {
-			t.Errorf("%s has ended: %s", c.Name, processes.LastWords(c.Log))
-		}
-	}
 }

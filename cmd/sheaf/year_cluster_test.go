@@ -222,16 +222,17 @@ func (y *year) host(name, keyFile string) protocol.HostView {
 	return all[i]
 }
 
-// submit submits the month's job, which counts primes in a range of its own, and does not wait for it.
-func (y *year) submit(replicate int) *yearJob {
+// submit submits the month's job, which counts primes in a range of its own, and does not wait for it
+// unless a flag says so.
+func (y *year) submit(replicate int, flags ...string) *yearJob {
 	const text = `{project: primes, program: examples/primes/count.wasm, args: ["{from}", "{to}"], split: {range: {from: %d, to: %d, step: 500000}},
   check: {replicate: %d}, limits: {work: 10G, memory: 64MiB, output: 1KiB, wall: 30s, deadline: 30s}}`
 	const numbers = 10_000_000
 	j, from := &yearJob{file: y.month.String() + ".yaml"}, numbers*int(y.month)
 	y.must(os.WriteFile(filepath.Join(y.Dir, j.file), fmt.Appendf(nil, text, from, from+numbers, replicate), 0o600))
 	var submitted struct{ Job task.JobID }
-	args := []string{"job", "submit", j.file, "--account", scientistKey}
-	if y.Binary == y.current { // the volunteers keep a release without private jobs
+	args := append([]string{"job", "submit", j.file, "--account", scientistKey}, flags...)
+	if y.Binary == y.current { // the test reads jobs without a key
 		args = append(args, "--public")
 	}
 	y.ask(&submitted, args...)

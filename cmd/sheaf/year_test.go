@@ -78,7 +78,7 @@ func (y *year) may() {
 }
 
 func (y *year) june() {
-	y.submit(needsTwo)
+	y.submit(needsTwo, "--watch") // only a referee finds a liar out
 	var liar protocol.HostView
 	y.until(lyingVolunteer+" to be found out", func() bool {
 		liar = y.host(lyingVolunteer, moderatorKey)

@@ -18,12 +18,12 @@ type EnvironmentFlags struct {
 	With         []string `help:"A package that the job needs, such as scipy or 'numba>=0.60'. Can be repeated." sep:"none" placeholder:"PACKAGE" group:"Software:"`
 	Native       bool     `help:"Run the script in a native environment, even if WebAssembly would do." group:"Software:" rare:""`
 	Upgrade      bool     `help:"Resolve the requirements and models again, instead of keeping the versions of the last run." group:"Software:" rare:""`
-	Publish      []string `help:"Allow this private or local package, or gated model, to be uploaded to a cluster, where anyone can read it. Can be repeated." placeholder:"NAME" group:"Software:" rare:""`
+	Publish      []string `help:"Allow this private or local package, or gated model, to be uploaded to a cluster, where volunteers can read it. Can be repeated." placeholder:"NAME" group:"Software:" rare:""`
 }
 
 // Wanted returns the requirements that the flags describe.
-func (f EnvironmentFlags) Wanted() publisher.Requirements {
-	return publisher.Requirements{File: f.Requirements, Packages: f.With, Native: f.Native, Upgrade: f.Upgrade, Publish: f.Publish}
+func (f EnvironmentFlags) Wanted() software.Requirements {
+	return software.Requirements{File: f.Requirements, Packages: f.With, Native: f.Native, Upgrade: f.Upgrade, Publish: f.Publish}
 }
 
 // Override applies the flags to job files. In a chain, it skips the steps that cannot have requirements.
@@ -41,7 +41,7 @@ func (f EnvironmentFlags) Override(steps ...*publisher.JobFile) (err error) {
 }
 
 // EnvironmentTools names each step of a build on standard error, and draws a bar on a terminal. Call erase afterwards.
-func EnvironmentTools(a *terminal.Terminal) (tools publisher.EnvironmentTools, erase func()) {
+func EnvironmentTools(a *terminal.Terminal) (tools software.EnvironmentTools, erase func()) {
 	draw, erase := a.Progress()
 	var mu sync.Mutex
 	announced := map[string]bool{}
@@ -67,11 +67,11 @@ func EnvironmentTools(a *terminal.Terminal) (tools publisher.EnvironmentTools, e
 }
 
 // AskToPublish returns the function for publisher.Plan.Consent, which is nil if nobody is there to ask.
-func AskToPublish(a *terminal.Terminal) func(publisher.Package) error {
+func AskToPublish(a *terminal.Terminal) func(software.Package) error {
 	if !a.CanAsk() {
 		return nil
 	}
-	return func(p publisher.Package) error {
+	return func(p software.Package) error {
 		question := fmt.Sprintf("%s %s comes from %s. Volunteers will get a copy, and so will everyone if the job is published. Upload it?", p.Name, p.Version, p.Private)
 		return a.Ask(question, errors.New("nothing was uploaded"))
 	}

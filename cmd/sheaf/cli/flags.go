@@ -8,7 +8,6 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
-	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -16,14 +15,16 @@ import (
 type Size uint64
 
 // UnmarshalText reads the flag's value.
-func (f *Size) UnmarshalText(b []byte) (err error) {
-	var n uint64
-	if mib, plain := strconv.ParseUint(string(b), 10, 64); plain == nil {
-		if n = mib << 20; n>>20 != mib {
-			return fmt.Errorf("%s MiB is out of range", b)
-		}
-	} else if n, err = publisher.ParseBytes(string(b)); err != nil {
+func (f *Size) UnmarshalText(b []byte) error {
+	mib, err := strconv.ParseUint(string(b), 10, 64)
+	if err != nil { // it has a unit
+		n, err := quantity.Bytes(string(b))
+		*f = Size(n)
 		return err
+	}
+	n := mib << 20
+	if n>>20 != mib {
+		return fmt.Errorf("%s MiB is out of range", b)
 	}
 	*f = Size(n)
 	return nil

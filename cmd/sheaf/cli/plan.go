@@ -11,8 +11,8 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
 	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // ScriptFlags take the place of a job file's packages and runtime, for a script without a job file.
@@ -23,7 +23,7 @@ type ScriptFlags struct {
 
 // Python returns the tools for scripts. If no runtime is installed, they download it from the cluster. Commands that
 // work on this machine use the zero ServerFlags.
-func (f ServerFlags) Python(a *terminal.Terminal) cpython.Tools {
+func (f ServerFlags) Python(a *terminal.Terminal) software.PythonTools {
 	tools := local.PythonTools(a.Warn)
 	tools.Fetch = func(ctx context.Context, path string) error {
 		from := f.orUsualServer()

@@ -23,9 +23,9 @@ type LimitFlags struct {
 // ChangeLimits applies the flags that are set.
 func (f *LimitFlags) ChangeLimits(l *task.Limits) error {
 	err := cmp.Or(
-		setLimit(&l.Work, "--work", f.Work, publisher.ParseWork),
+		setLimit(&l.Work, "--work", f.Work, quantity.Work),
 		setLimit(&l.Memory, "--memory", f.Memory, publisher.ParseMemory),
-		setLimit(&l.Output, "--output", f.Output, publisher.ParseBytes),
+		setLimit(&l.Output, "--output", f.Output, quantity.Bytes),
 		setLimit(&l.Wall, "--wall", f.Wall, publisher.ParseDuration),
 	)
 	if f.Wall != "" {

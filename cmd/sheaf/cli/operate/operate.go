@@ -3,7 +3,6 @@
 package operate
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
@@ -27,22 +26,6 @@ func (f *Flags) Operator(a *terminal.Terminal) (*admin.Client, error) {
 // ProvideSession is called by kong for commands whose Run method takes an admin.Client. Commands that must check their flags
 // before they connect call Operator themselves.
 func (f *Flags) ProvideSession(a *terminal.Terminal) (*admin.Client, error) { return f.Operator(a) }
-
-// UpgradedOperator is like Operator, but requires cluster version 3. A new cluster needs a moment to reach that
-// version.
-func (f *Flags) UpgradedOperator(a *terminal.Terminal) (*admin.Client, error) {
-	s, err := f.Operator(a)
-	if err != nil {
-		return nil, err
-	}
-	_, err = s.AwaitCluster(a.Context, func(v protocol.ClusterView) error {
-		if v.Version < 3 {
-			return errors.New("some coordinators are too old for this command; upgrade all of them first (see their versions with: sheaf operator members)")
-		}
-		return nil
-	})
-	return s, err
-}
 
 // Observer connects to the cluster for a command that needs no key.
 func (f *Flags) Observer(a *terminal.Terminal) (*admin.Client, error) {

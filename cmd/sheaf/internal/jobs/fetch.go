@@ -91,68 +91,82 @@ func (c *fetchCommand) fetch(a *app, out string) error {
 		g.Fetched(a.Context, f, out, c.Gather, c.place)
 	}
 	report := c.report(j, f)
-	report.Gathered, report.Statement = g.Done, cli.Worded(checked.Statement)
-	c.show(a, s, j, f, report, sweep.Rows != nil)
+	report.Gathered = g.Done
+	report.Statement = cli.Worded(checked.Statement)
+	if c.Out != "" {
+		c.show(a, s, j, report)
+	} else {
+		showTemporary(a, j, report)
+		if sweep.Rows == nil { // otherwise a retry may have replaced the failures
+			showShortfall(a, f.Counts, cli.ShowText(j.Job, s.Servers()))
+		}
+	}
 	return cmp.Or(g.Show(a.Say), verdict, s.FailedRequests(a.Context, j))
 }
 
 func (c *fetchCommand) withoutInputs() bool { return c.NoInputs || c.OnlyReduced || c.Out == "" }
 
 // download writes the results into out, with a progress bar.
-func (c *fetchCommand) download(a *app, s *cli.Session, checked referee.Report, j protocol.JobView, out string) (*publisher.FetchedChain, error) {
-	status, _ := a.StatusLine()
+func (c *fetchCommand) download(a *app, s *cli.Session, checked referee.Report, j protocol.JobView, out string) (*publisher.Fetched, error) {
+	status, erase := a.StatusLine()
+	defer erase()
 	options := publisher.FetchOptions{OnlyReduced: c.OnlyReduced, WithoutInputs: c.withoutInputs()}
 	options.Progress = func(p publisher.Progress) {
-		if p.InputBytes > 0 {
+		switch {
+		case p.InputBytes > 0:
 			status("Fetching programs and inputs: %s", quantity.BytesText(p.InputBytes))
-		} else if j.Chain == nil && p.AllFiles > 0 {
+		case p.AllJobs > 0:
+			status("%s %d of %d jobs", terminal.Bar(p.Jobs, p.AllJobs, 24), p.Jobs, p.AllJobs)
+		case p.AllFiles > 0:
 			status("%s %d of %d outputs, %s", terminal.Bar(p.Files, p.AllFiles, 24), p.Files, p.AllFiles, quantity.BytesText(p.Bytes))
 		}
 	}
-	jobDone, erase := a.Progress()
-	defer erase()
-	f, err := s.DownloadChecked(a.Context, checked, j, out, options, jobDone)
+	f, err := s.DownloadChecked(a.Context, checked, j, out, options)
 	if publisher.CodeOf(err) == publisher.CodeUnavailable || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = fmt.Errorf("%w; run the same command again to continue", err)
 	}
 	return f, err
 }
 
-// show says what was fetched. wholeSweep is set if the other jobs of its sweep were gathered too.
-func (c *fetchCommand) show(a *app, s *cli.Session, j protocol.JobView, f *publisher.FetchedChain, report fetchReport, wholeSweep bool) {
-	failures := shortfall{f.Released, f.Errors, f.Failed, f.Empty, f.Unreduced}
-	if c.Out == "" {
-		report.Result, report.Table, report.Verify = "", "", ""
-		a.Print(report)
-		if j.Chain != nil {
-			showMarked(a, j.Chain)
-		} else {
-			showUnfinished(a, f)
-		}
-		if !wholeSweep { // otherwise a retry may have replaced the failures
-			failures.tell(a, cli.ShowText(j.Job, s.Servers()))
-		}
-		return
-	}
-	a.Print(report)
-	what, dir, details := outputsText(f.Files, f.Reduced), c.Out, c.showJob
+// show says what was written into the directory of --out.
+func (c *fetchCommand) show(a *app, s *cli.Session, j protocol.JobView, r fetchReport) {
+	a.Print(r)
+	what, dir := outputsText(r.Files, r.Reduced), c.Out
 	if j.Chain != nil {
-		what, dir, details = terminal.Plural(f.Jobs, "job")+" with "+terminal.Plural(f.Files, "output"), filepath.Join(c.Out, "steps"), showFetchedChain
+		what = terminal.Plural(*r.Jobs, "job") + " with " + terminal.Plural(r.Files, "output")
+		dir = filepath.Join(c.Out, "steps")
 	}
-	a.Say("Fetched %s (%s) into %s.", what, quantity.BytesText(f.Bytes), dir)
-	failures.tell(a, cli.ShowText(j.Job, s.Servers()))
-	if f.Errata > 0 {
-		a.Say("%s turned out to be wrong after becoming final. The outputs here are the corrected ones. The result root covers the wrong ones, which are kept in originals/ and listed in errata.ndjson.", terminal.Plural(f.Errata, "result"))
+	a.Say("Fetched %s (%s) into %s.", what, quantity.BytesText(r.Bytes), dir)
+	showShortfall(a, r.Counts, cli.ShowText(j.Job, s.Servers()))
+	if r.Errata > 0 {
+		a.Say("%s turned out to be wrong after becoming final. The outputs here are the corrected ones. The result root covers the wrong ones, which are kept in originals/ and listed in errata.ndjson.", terminal.Plural(r.Errata, "result"))
 	}
-	details(a, j, f)
-	showMissingInputs(a, report.MissingInputs)
-	if !report.ResultRoot.IsZero() {
-		a.Say("Result root:  %s", report.ResultRoot)
+	if j.Chain != nil {
+		showFetchedChain(a, j, r)
+	} else {
+		c.showJob(a, r)
 	}
-	if report.Complete && !c.withoutInputs() {
-		a.Say("Anyone with a copy of the directory can check it, offline, with:\n  %s", report.Verify)
+	showMissingInputs(a, r.MissingInputs)
+	if !r.ResultRoot.IsZero() {
+		a.Say("Result root:  %s", r.ResultRoot)
+	}
+	if r.Complete && !c.withoutInputs() {
+		a.Say("Anyone with a copy of the directory can check it, offline, with:\n  %s", r.Verify)
 	} else {
 		a.Say("Check the results at any time, offline, with: sheaf verify %s", terminal.ShellWord(c.Out))
+	}
+}
+
+// showTemporary is like show, for results that were fetched only to be gathered.
+func showTemporary(a *app, j protocol.JobView, r fetchReport) {
+	r.Result = ""
+	r.Table = ""
+	r.Verify = ""
+	a.Print(r)
+	if j.Chain != nil {
+		showMarked(a, j.Chain)
+	} else {
+		showUnfinished(a, r.Manifest)
 	}
 }
 
@@ -176,7 +190,6 @@ type fetchReport struct {
 	Out      string     `json:"out"`
 	publisher.Fetched
 
-	Errata      uint64      `json:"errata,omitempty"`
 	Jobs        *int        `json:"jobs,omitempty"`   // of a chain
 	Marked      *int        `json:"marked,omitempty"` // of a chain
 	Provisional uint64      `json:"provisional,omitempty"`
@@ -206,12 +219,13 @@ func showMissingInputs(a *app, names []string) {
 	}
 }
 
-func (c *fetchCommand) report(j protocol.JobView, f *publisher.FetchedChain) fetchReport {
-	r := fetchReport{Job: j.Job, Out: c.Out, Fetched: f.Fetched, Errata: f.Errata}
+func (c *fetchCommand) report(j protocol.JobView, f *publisher.Fetched) fetchReport {
+	r := fetchReport{Job: j.Job, Out: c.Out, Fetched: *f}
 	if j.Chain != nil {
 		m := &f.Folder.Manifest
 		r.MissingInputs = cmp.Or(m.Inputs, &publisher.ManifestInputs{}).Missing
-		r.State, r.ResultRoot, r.Jobs, r.Marked = m.State, m.ResultRoot, &f.Jobs, &j.Chain.Marked
+		r.State, r.ResultRoot = m.State, m.ResultRoot
+		r.Jobs, r.Marked = new(len(f.Folder.JobDirs())), &j.Chain.Marked
 		if publisher.Done.Is(m.State) {
 			r.Complete, r.Result = true, f.Folder.ResultDir()
 			r.pin(f.Folder.Fingerprint())
@@ -234,8 +248,7 @@ func (c *fetchCommand) report(j protocol.JobView, f *publisher.FetchedChain) fet
 }
 
 // showUnfinished says so if a fetched job is still running or was cancelled.
-func showUnfinished(a *app, f *publisher.FetchedChain) {
-	m := f.Manifest
+func showUnfinished(a *app, m *publisher.Manifest) {
 	switch l := m.Levels[0]; {
 	case m.Complete():
 	case publisher.Cancelled.Is(m.State):
@@ -245,46 +258,36 @@ func showUnfinished(a *app, f *publisher.FetchedChain) {
 	}
 }
 
-func (c *fetchCommand) showJob(a *app, _ protocol.JobView, f *publisher.FetchedChain) {
-	showUnfinished(a, f)
-	m := f.Manifest
+func (c *fetchCommand) showJob(a *app, r fetchReport) {
+	m := r.Manifest
+	showUnfinished(a, m)
 	if p := m.Provisional; p != nil {
 		a.Say("Not final:    %s, in %s; provisional.ndjson lists them.", terminal.Plural(p.Count, "result"), filepath.Join(c.Out, "provisional"))
 		if publisher.Running.Is(m.State) {
 			a.Say("Fetch into the same directory again later to replace the provisional results with final results.")
 		}
 	}
-	if m.HasTable() {
-		a.Say("Table:        %s", filepath.Join(c.Out, publisher.TableName))
+	if r.Table != "" {
+		a.Say("Table:        %s", r.Table)
 	} else if m.Spec.Collect == task.CollectTable && !c.OnlyReduced {
 		a.Say("There is no %s: a table holds at most %s tasks.", publisher.TableName, quantity.Grouped(table.MaxRows))
 	}
 }
 
-func showFetchedChain(a *app, j protocol.JobView, f *publisher.FetchedChain) {
+func showFetchedChain(a *app, j protocol.JobView, r fetchReport) {
 	showMarked(a, j.Chain)
-	switch m := &f.Folder.Manifest; publisher.State(m.State) {
+	switch publisher.State(r.State) {
 	case publisher.Done:
-		a.Say("Last result:  %s", f.Folder.ResultDir())
+		a.Say("Last result:  %s", r.Result)
 	case publisher.Running:
 		a.Say("The chain is running. Fetch into the same directory again later to get the rest.")
 	default:
-		a.Say("The chain is %s; no more results will arrive. %s", m.State, j.WaitsFor)
+		a.Say("The chain is %s; no more results will arrive. %s", r.State, j.WaitsFor)
 	}
 }
 
-// shortfall counts the tasks of a job that did not exit with 0.
-type shortfall struct {
-	Tasks  uint64 // with a result
-	Errors uint64 // the program ended with an error or a trap
-	Failed uint64 // the attempts ran out
-	Empty  uint64 // of both: left no output
-
-	Unreduced uint64 // tasks of the reduction that did not end with 0
-}
-
-// tell prints these counts, if any task failed, and the command that shows why.
-func (f shortfall) tell(a *app, command string) {
+// showShortfall prints how many tasks have failed, if any, and the command that shows why.
+func showShortfall(a *app, f publisher.Counts, command string) {
 	if f.Errors+f.Failed+f.Unreduced == 0 {
 		return
 	}
@@ -300,7 +303,7 @@ func (f shortfall) tell(a *app, command string) {
 		if f.Empty > 0 {
 			text += fmt.Sprintf("; %d of them produced no output", f.Empty)
 		}
-		a.Say("Not all tasks succeeded: of %s, %s.", terminal.Plural(f.Tasks, "task"), text)
+		a.Say("Not all tasks succeeded: of %s, %s.", terminal.Plural(f.Released, "task"), text)
 	}
 	if f.Unreduced > 0 {
 		a.Say("The reduction did not fully succeed: %s exited with an error or failed.", terminal.Plural(f.Unreduced, "task"))

@@ -28,8 +28,8 @@ type Command struct {
 	Watch   watchCommand         `cmd:"" help:"Follow a job until it ends."`
 	Table   tables.TableCommand  `cmd:"" help:"Show a job's parameters and results as a table, a CSV file or a plot."`
 	Fetch   fetchCommand         `cmd:"" help:"Download a job's results into a directory."`
-	Extend  extendCommand        `cmd:"" help:"Add points to a sweep."`
-	Retry   retryCommand         `cmd:"" help:"Run the failed or cancelled tasks again, optionally with different limits or a new build."`
+	Extend  tables.ExtendCommand `cmd:"" help:"Add points to a sweep."`
+	Retry   tables.RetryCommand  `cmd:"" help:"Run the failed or cancelled tasks again, optionally with different limits or a new build."`
 	Open    openCommand          `cmd:"" help:"Print a link that signs you in to the cluster's site."`
 	Share   shareCommand         `cmd:"" help:"Let other accounts read one of your private jobs."`
 	Publish publishCommand       `cmd:"" help:"Make one of your private jobs public, for good."`
@@ -37,6 +37,9 @@ type Command struct {
 	Forget  forgetCommand        `cmd:"" help:"Delete the results and inputs of one of your jobs from the cluster."`
 	Stream  tables.StreamCommand `cmd:"" hidden:"" help:"Run the jobs of a stream, for the Python package."`
 }
+
+// ProvideWatch is called by kong for the commands whose Run method takes a tables.WatchFunc.
+func (*Command) ProvideWatch() (tables.WatchFunc, error) { return watch, nil }
 
 // maxListed is how many jobs or steps a remark names.
 const maxListed = 10
@@ -58,7 +61,8 @@ func (c *listCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	jobs = jobs[:min(len(jobs), c.Limit)]
+	all := len(jobs)
+	jobs = jobs[:min(all, c.Limit)]
 	a.Print(jobs)
 	if len(jobs) == 0 {
 		a.Say("No job has been submitted to this cluster yet. Submit one with: sheaf job submit FILE --server %s", s.Servers())
@@ -81,6 +85,9 @@ func (c *listCommand) Run(a *app) error {
 		rows = append(rows, []string{j.Job.String(), j.StateText(), final, cli.KeptCell(j), j.Project, j.Name})
 	}
 	a.Table([]string{"JOB", "STATE", "FINAL", "KEPT", "PROJECT", "NAME"}, rows)
+	if all > len(jobs) {
+		a.Warn("only the newest of %d jobs are listed; for all, add --limit %[1]d", all)
+	}
 	if i := slices.IndexFunc(jobs, func(j protocol.JobView) bool { return j.Blocked != "" }); i >= 0 {
 		a.Say("Job %s is blocked. %s", jobs[i].Job, terminal.Printable(jobs[i].WaitsFor))
 	}

@@ -52,9 +52,9 @@ func TestJobTexts(t *testing.T) {
 		showJob(&app{Stdout: &b}, j, nil, protocol.Statement{})
 		return b.String()
 	}
-	told := func(f shortfall) string {
+	told := func(f publisher.Counts) string {
 		var b bytes.Buffer
-		f.tell(&app{Stdout: &b}, cli.ShowText(task.JobID{}, "URL"))
+		showShortfall(&app{Stdout: &b}, f, cli.ShowText(task.JobID{}, "URL"))
 		return b.String()
 	}
 	bad := func(j protocol.JobView) string { return j.ErrorsText(strconv.Itoa) }
@@ -85,9 +85,9 @@ func TestJobTexts(t *testing.T) {
 			"87 of 100 tasks had a result that was not final. You can still fetch it: sheaf job fetch aaaaaaaaaaaaaaaa --out DIR --server URL",
 		},
 		{"cancelling, nothing lost", leftText(protocol.JobView{Levels: level(87, 0, 0), Progress: &protocol.Progress{Accepted: 87}}, "URL"), ""},
-		{"all left an output", told(shortfall{Tasks: 4, Errors: 3}), "of 4 tasks, 3 exited with an error.\n"},
-		{"one left none", told(shortfall{Tasks: 4, Errors: 3, Empty: 1}), "3 exited with an error; 1 of them produced no output."},
-		{"where to see why", told(shortfall{Tasks: 4, Errors: 3}), " --server URL\n"},
+		{"all left an output", told(publisher.Counts{Released: 4, Errors: 3}), "of 4 tasks, 3 exited with an error.\n"},
+		{"one left none", told(publisher.Counts{Released: 4, Errors: 3, Empty: 1}), "3 exited with an error; 1 of them produced no output."},
+		{"where to see why", told(publisher.Counts{Released: 4, Errors: 3}), " --server URL\n"},
 		{"reduction", outputsText(41, 1), "41 outputs, 1 of them from the reduction"},
 		{"wrong", strings.Join(terminal.MeterLines(protocol.JobView{Levels: level(0, 0, 0), Progress: progress}, 0), "|"), "tasks: 87 of 100 accepted, 1 rejected as wrong"},
 		{"none returned", terminal.MeterLines(protocol.JobView{State: "running", Levels: []protocol.LevelView{{Tasks: 50, Begun: 17}}, Progress: &protocol.Progress{}}, 0)[0], "tasks: 0 of 50 accepted, 17 started"},

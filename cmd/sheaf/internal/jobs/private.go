@@ -42,9 +42,6 @@ func share(a *app, f *cli.ServerFlags, name string, request protocol.Share) erro
 	if err == nil {
 		request.Job, err = s.Resolve(a, name)
 	}
-	if err == nil && !s.Remote.Contact().View.Private {
-		err = fmt.Errorf("this cluster is too old for private jobs, so job %s is public already", request.Job)
-	}
 	if err != nil {
 		return err
 	}
@@ -137,7 +134,7 @@ func (c *openCommand) Run(a *app) error {
 	}
 	v, err := account.Get[protocol.SignInView](a.Context, s.Account, protocol.PathSignIn)
 	if err != nil {
-		return cli.IfNotFound(err, "this cluster is too old for signing in; ask its operator to upgrade it")
+		return err
 	}
 	query.Set("code", v.Code)
 	link := account.BaseURL(s.Config.Servers[0]) + "/signin?" + query.Encode()

@@ -64,6 +64,7 @@ func (c *runCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	willGather(file, c.Gather)
 	plan, err := cli.ServerFlags{}.PlanHere(a, file, nil)
 	if err != nil {
 		return err
@@ -111,6 +112,12 @@ func (c *runCommand) Run(a *app) error {
 		return terminal.Told(terminal.ExitTaskErrors)
 	}
 	return cmp.Or(err, r.refused)
+}
+
+// willGather tells the planner about --gather, so that it tests whether the last step's files can be joined.
+func willGather(file *publisher.ChainFile, dir string) {
+	last := file.Steps[len(file.Steps)-1]
+	last.Gather = cmp.Or(dir, last.Gather)
 }
 
 // chooseGather applies --gather, which overrides the job files and covers a chain's final steps.
@@ -262,11 +269,6 @@ func (r *localRun) tell(job *local.Job) {
 	stopped, logs, missing := 0, false, job.Spec.Setup.Space()
 	for level, results := range job.Results {
 		for i, result := range results {
-			for _, retry := range job.Retries() {
-				if row := &r.tasks.Rows[i]; row.Job == retry.ID && !job.Spec.Packed() { // the task left a link
-					result = retry.Results[0][row.Task]
-				}
-			}
 			if result.Unchecked != nil && (result.Exit.Trap() || result.Exit == task.ExitFailed) {
 				stopped++
 			}

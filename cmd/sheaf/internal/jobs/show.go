@@ -185,13 +185,8 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec, known protocol.Stat
 	}
 	showEnd(a, j)
 	if publisher.Running.Is(j.State) {
-		accepted, when := "enough matching results came back", ""
-		if j.Sample != nil {
-			accepted, when = "enough matching results came back (this is withdrawn if one of the accounts is caught lying)", ", after a waiting publisher or a referee has sampled them"
-		} else if j.Bound > 0 {
-			accepted, when = "a result came back and passed any spot check (acceptance is revoked if the machine is caught returning a wrong result)", ", once the estimated error rate is within the bound"
-		}
-		a.Say("Started: handed out at least once. Accepted: %s; only the publisher can fetch the result. Final: released for anyone to fetch, unless the job is private, in groups of up to 4,096 tasks%s.", accepted, when)
+		a.Say("Started: handed out at least once. Accepted: enough matching results came back (this is withdrawn if one of the accounts is caught lying); only the publisher can fetch the result. " +
+			"Final: released for anyone to fetch, unless the job is private, in groups of up to 4,096 tasks, after a waiting publisher or a referee has sampled them.")
 	}
 }
 
@@ -241,23 +236,17 @@ func showEnd(a *app, j protocol.JobView) {
 	}
 }
 
-// wrongText gives the estimate of wrong results for a job with a bound from before cluster version 4.
+// wrongText gives the estimate of wrong results for a job with a bound that was done before cluster version 4.
 func wrongText(j protocol.JobView) string {
 	const certify = "; to certify the results, fetch them and run sheaf verify DIR --bound RATE"
-	p := j.Progress
-	switch {
-	case j.Bound == 0 || p.WrongAtMost == 0 || j.Sample != nil:
+	switch p := j.Progress; {
+	case p.WrongAtMost == 0 || j.Sample != nil || !publisher.Done.Is(j.State):
 		return ""
-	case p.WrongAtMost > j.Bound && publisher.Done.Is(j.State):
+	case p.WrongAtMost > j.Bound:
 		return "unknown: the spot checks could not establish the bound" + certify
-	case p.WrongAtMost > task.BoundScale/4:
-		return "too few results so far to estimate an error rate"
+	default:
+		return fmt.Sprintf("at most %.2g %% of the results, at 95 %% confidence, but only if most checkers were honest", float64(p.WrongAtMost)*100/task.BoundScale) + certify
 	}
-	text := fmt.Sprintf("at most %.2g %% of the results, at 95 %% confidence, but only if most checkers were honest", float64(p.WrongAtMost)*100/task.BoundScale)
-	if publisher.Running.Is(j.State) {
-		return text + "; results become final once this rate is within the bound"
-	}
-	return text + certify
 }
 
 // perResultText gives the cost of checking a job with an error-rate bound: returned results per accepted result.

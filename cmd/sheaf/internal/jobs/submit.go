@@ -101,6 +101,7 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 		})
 	}
 	file.Project = cmp.Or(c.Project, file.Project)
+	willGather(file, c.Gather)
 	plan, err := c.Plan(a, file, find)
 	if err == nil {
 		err = p.ProtectInputs(func(path string) bool { return file.Reads(plan, path) })
@@ -148,7 +149,7 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 	if c.Gather == "" {
 		tables.ShowHowToGather(a, file, id, s.Servers())
 	} else if job := file.Job(); job != nil {
-		c.place = job.GatherPlace(a.Context)
+		c.place = job.Outputs(a.Context).Place
 	}
 	if c.Within > 0 {
 		a.Say("The cluster has agreed to finish it within %s.", terminal.MillisText(uint64(c.Within.Milliseconds())))

@@ -238,7 +238,7 @@ func (c *VerifyCommand) show(a *app, r verifyResult) {
 	if r.Chain != nil {
 		r.Chain.show(a)
 	}
-	shortfall{r.Released, r.Errors, r.Failed, r.Empty, r.Unreduced}.tell(a, why)
+	showShortfall(a, r.Counts, why)
 	if r.Provisional > 0 {
 		a.Say("Not final: %s in provisional.ndjson. The files are unchanged since they were fetched, but no result root covers them.", terminal.Plural(r.Provisional, "result"))
 	}

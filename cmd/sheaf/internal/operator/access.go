@@ -15,22 +15,13 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// connectForAccess refuses a cluster that would not enforce the setting.
-func connectForAccess(a *app, f *operate.Flags) (*session, error) {
-	s, err := f.Operator(a)
-	if err == nil && !s.Remote.Contact().View.Private {
-		err = errors.New("some coordinators of this cluster are too old for members; upgrade all of them first")
-	}
-	return s, err
-}
-
 type accessCommand struct {
 	Access string `arg:"" optional:"" enum:"public,members,confirm," default:"" help:"public, members, or confirm to reopen a restored cluster. If omitted, shows who has access."`
 	operate.Flags
 }
 
 func (c *accessCommand) Run(a *app) error {
-	s, err := connectForAccess(a, &c.Flags)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}
@@ -66,26 +57,26 @@ func showUnconfirmed(a *app, v protocol.AccessView) {
 	if v.MembersOnly {
 		audience = "for members only."
 	}
-	a.Say("This cluster has been restored. Until you confirm who has access, it admits only operators and the owners of jobs, and hands out no tasks.")
+	a.Say("This cluster has been restored. Until you confirm who has access, it admits only you and the owners of jobs, and hands out no tasks.")
 	a.Say("It will then be %s\n", audience)
 	var rows [][]string
+	for _, o := range v.Operators {
+		rows = append(rows, []string{terminal.Printable(o.Name), o.Key.String(), "operator, " + o.Role.String()})
+	}
 	for _, m := range v.Members {
 		rows = append(rows, []string{terminal.Printable(m.Name), m.Key.String(), "member"})
 	}
 	for _, share := range v.Shares {
 		rows = append(rows, []string{terminal.Printable(share.Reader.Name), share.Reader.Key.String(), fmt.Sprintf("reads job %s of project %s", share.Job, share.Project)})
 	}
-	if len(rows) == 0 {
-		a.Say("It has no members, and no job is shared.")
-	} else {
-		a.Table([]string{"NAME", "KEY", "ACCESS"}, rows)
-	}
+	a.Table([]string{"NAME", "KEY", "ACCESS"}, rows)
 	a.Say(`
 Recent withdrawals may have been lost, so repeat them first.
-Withdraw a member:  sheaf operator withdraw KEY
-Withdraw a share:   sheaf job share JOB KEY --remove
-Also review:        sheaf operator keys, bans, publishers and sites
-Then run:           sheaf operator access confirm`)
+Remove an operator:  sheaf operator keys remove KEY
+Withdraw a member:   sheaf operator withdraw KEY
+Withdraw a share:    sheaf job share JOB KEY --remove
+Also review:         sheaf operator bans, publishers and sites
+Then run:            sheaf operator access confirm`)
 }
 
 type inviteCommand struct {
@@ -99,7 +90,7 @@ func (c *inviteCommand) Run(a *app) error {
 	if life < 1000 || life > protocol.MaxInvitationLife {
 		return terminal.Usagef("--for: expected 1s to 90d")
 	}
-	s, err := connectForAccess(a, &c.Flags)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}
@@ -128,7 +119,7 @@ type withdrawCommand struct {
 }
 
 func (c *withdrawCommand) Run(a *app) error {
-	s, err := connectForAccess(a, &c.Flags)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -38,7 +39,7 @@ func (c *banCommand) Run(a *app) error {
 		return err
 	}
 	request.Key = p.Key
-	done, err := s.CallUpgraded(a.Context, protocol.PurposeBan, request)
+	done, err := s.Call(a.Context, protocol.PurposeBan, request)
 	if err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ func (c *unbanCommand) Run(a *app, s *session) error {
 	if err != nil {
 		return err
 	}
-	done, err := s.CallUpgraded(a.Context, protocol.PurposeBan, protocol.Ban{Key: p.Key})
+	done, err := s.Call(a.Context, protocol.PurposeBan, protocol.Ban{Key: p.Key})
 	if err != nil {
 		return err
 	}
@@ -80,7 +81,7 @@ func (c *unbanCommand) Run(a *app, s *session) error {
 	} else {
 		a.Say("Lifted the ban on the %s.", partyText(p))
 	}
-	bans, err := admin.GetUpgraded[[]protocol.BanView](a.Context, s, protocol.PathBans)
+	bans, err := account.Get[[]protocol.BanView](a.Context, s.Account, protocol.PathBans)
 	if slices.ContainsFunc(bans, func(b protocol.BanView) bool { return b.Banned.Key == p.Account }) {
 		a.Say("Its account is still banned. To lift that ban too: sheaf operator unban %s", p.Account)
 	}
@@ -90,7 +91,7 @@ func (c *unbanCommand) Run(a *app, s *session) error {
 type bansCommand struct{ operate.Flags }
 
 func (c *bansCommand) Run(a *app, s *session) error {
-	bans, err := admin.GetUpgraded[[]protocol.BanView](a.Context, s, protocol.PathBans)
+	bans, err := account.Get[[]protocol.BanView](a.Context, s.Account, protocol.PathBans)
 	if err != nil {
 		return err
 	}
@@ -137,7 +138,7 @@ func (c *cancelCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	done, err := s.CallUpgraded(a.Context, protocol.PurposeCancel, protocol.Cancel{Job: id, Reason: c.Reason})
+	done, err := s.Call(a.Context, protocol.PurposeCancel, protocol.Cancel{Job: id, Reason: c.Reason})
 	if err != nil {
 		return err
 	}

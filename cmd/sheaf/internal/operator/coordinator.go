@@ -58,7 +58,7 @@ type CoordinatorCommand struct {
 	Scrub      cli.Size       `help:"How much stored data is checked for damage per second, in MiB or with a unit. 0 turns this off. Default: 4 MiB." default:"4" placeholder:"SIZE" group:"Disk:" rare:""`
 	Most       int            `help:"Maximum number of client connections. Beyond that, the longest-idle connections are closed. Default: ${default}." name:"max-connections" default:"8192" placeholder:"N" group:"Network:" rare:""`
 	PerAddress int            `help:"Maximum connections per IP address (per /64 network for IPv6). Use 0 (no limit) behind a proxy on another machine. Default: ${default}." name:"max-connections-per-address" default:"512" placeholder:"N" group:"Network:" rare:""`
-	Shared     []netip.Prefix `help:"Networks that many people share, such as a university's. Machines in them may check each other's results. Private networks always count as shared." name:"shared-network" placeholder:"CIDR" group:"Network:" rare:""`
+	Shared     []netip.Prefix `help:"Networks that many people share, such as a university's. The limits on uploads and logins per network do not apply to them. Private networks always count as shared." name:"shared-network" placeholder:"CIDR" group:"Network:" rare:""`
 	Power      grids.Flags    `embed:"" group:"Optional services:"`
 	Site       site.Flags     `embed:"" group:"Optional services:"`
 	Gateway    gateway.Flags  `embed:"" group:"Optional services:"`

@@ -9,10 +9,10 @@ import (
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
-	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/publisher/cluster"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
@@ -38,7 +38,7 @@ func (c *forgetCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	policy, err := admin.GetUpgraded[protocol.PolicyView](a.Context, s, protocol.PathPolicy)
+	policy, err := account.Get[protocol.PolicyView](a.Context, s.Account, protocol.PathPolicy)
 	if err != nil {
 		return err
 	}

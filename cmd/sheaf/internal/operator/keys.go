@@ -93,7 +93,7 @@ func (c *keysAddCommand) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	done, err := s.CallUpgraded(a.Context, protocol.PurposeSetOperator, protocol.Operator{Key: c.Key, Name: c.Name, Role: c.Role, Referee: c.Referee})
+	done, err := s.Call(a.Context, protocol.PurposeSetOperator, protocol.Operator{Key: c.Key, Name: c.Name, Role: c.Role, Referee: c.Referee})
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (c *keysRemoveCommand) Run(a *app, s *session) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.CallUpgraded(a.Context, protocol.PurposeSetOperator, protocol.Operator{Key: o.Key}); err != nil {
+	if _, err := s.Call(a.Context, protocol.PurposeSetOperator, protocol.Operator{Key: o.Key}); err != nil {
 		return err
 	}
 	a.Print(struct {
@@ -186,7 +186,7 @@ func (c *keysReplaceCommand) Run(a *app) error {
 	if err := request.Sign(rand.Reader, nodeKey, node.Cluster, key); err != nil {
 		return err
 	}
-	done, err := s.CallUpgraded(a.Context, protocol.PurposeReplaceOperator, request)
+	done, err := s.Call(a.Context, protocol.PurposeReplaceOperator, request)
 	if err != nil {
 		return err
 	}

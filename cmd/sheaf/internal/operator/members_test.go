@@ -34,11 +34,3 @@ func TestLoneLeaderIsNotCompared(t *testing.T) {
 		t.Errorf("the state should be shown as not compared:\n%s", got)
 	}
 }
-
-func TestStorageShowsTheLossesOfAnOlderCoordinator(t *testing.T) {
-	var out strings.Builder
-	sayStorage(&app{Stdout: &out}, &protocol.StorageView{Scrub: protocol.ScrubView{Lost: []string{"outputs/04c6"}}})
-	if !strings.Contains(out.String(), "outputs/04c6") {
-		t.Errorf("the loss is missing:\n%s", &out)
-	}
-}

@@ -22,7 +22,7 @@ func (c *minVersionCommand) Run(a *app) error {
 	} else if _, err := protocol.ParseReleaseVersion(minimum); err != nil && c.Version != "" {
 		return terminal.Usagef("%w, or none", err)
 	}
-	s, err := c.UpgradedOperator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}

@@ -6,9 +6,9 @@ import (
 
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli/operate"
-	"github.com/sheafgrid/sheaf/coordinator/admin"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -59,7 +59,7 @@ func (c *publishersCommand) set(a *app, s *session) error {
 }
 
 func (c *publishersCommand) change(a *app, s *session) error {
-	done, err := s.CallUpgraded(a.Context, protocol.PurposeChangePublishers, protocol.ChangePublishers{Add: c.Add, Remove: c.Remove})
+	done, err := s.Call(a.Context, protocol.PurposeChangePublishers, protocol.ChangePublishers{Add: c.Add, Remove: c.Remove})
 	switch {
 	case err != nil:
 		return err
@@ -74,7 +74,7 @@ func (c *publishersCommand) change(a *app, s *session) error {
 }
 
 func showPublishers(a *app, s *session) error {
-	v, err := admin.GetUpgraded[protocol.PublishersView](a.Context, s, protocol.PathPublishers)
+	v, err := account.Get[protocol.PublishersView](a.Context, s.Account, protocol.PathPublishers)
 	if err != nil {
 		return err
 	}

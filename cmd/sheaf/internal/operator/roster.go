@@ -18,7 +18,7 @@ type accountsCommand struct {
 }
 
 func (c *accountsCommand) Run(a *app) error {
-	s, err := c.UpgradedOperator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ type machinesCommand struct {
 }
 
 func (c *machinesCommand) Run(a *app) error {
-	s, err := c.UpgradedOperator(a)
+	s, err := c.Operator(a)
 	if err != nil {
 		return err
 	}

@@ -74,10 +74,6 @@ func sayStorage(a *app, v *protocol.StorageView) {
 	a.Say("Checked for damage:        %s, at %s a second; the routine scan has come across %d damaged, %d of them repaired", blobsText(k.Bytes, k.Blobs), quantity.BytesText(k.Pace), k.Damaged, k.Repaired)
 	if len(v.Lost) > 0 {
 		a.Say("Damaged or lost:           %s without a good copy; run 'sheaf operator repair'", terminal.Plural(len(v.Lost), "blob"))
-	} else {
-		for _, lost := range k.Lost { // older coordinators send only these
-			a.Say("    not repaired when last checked: %s", lost)
-		}
 	}
 	for _, lost := range v.Lost {
 		a.Say("    %s", lost)

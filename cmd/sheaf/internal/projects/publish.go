@@ -10,7 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
-	"github.com/sheafgrid/sheaf/publisher/cpython"
+	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -24,7 +24,7 @@ type PublishCommand struct {
 }
 
 func (c *PublishCommand) Run(a *terminal.Terminal) error {
-	if cpython.IsScript(c.Program) {
+	if software.IsScript(c.Program) {
 		return terminal.Usagef("scripts are uploaded with each job rather than published; submit a job with: sheaf job submit")
 	}
 	p, err := publisher.BuildProgram(c.Program, task.MaxMemory)
@@ -46,10 +46,6 @@ func (c *PublishCommand) Run(a *terminal.Terminal) error {
 		return err
 	}
 	digest := task.Sum(p.Module)
-	build := publisher.Version{App: c.App, Program: digest, Meter: p.Meter, Asked: c.Contract != ""}
-	if p.Meter, err = s.MeterFor(a.Context, c.Project, build, a.Say); err != nil {
-		return err
-	}
 	done, err := s.UploadProgram(a.Context, c.Project, c.App, c.Program, p)
 	if protocol.HasCode(err, protocol.CodeUnknownKey) || protocol.HasCode(err, protocol.CodeNotFound) {
 		return fmt.Errorf("%w; run: sheaf project create %s --server %s", err, c.Project, s.Servers())

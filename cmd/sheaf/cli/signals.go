@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"context"
@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// rootContext returns a context that ends on Ctrl-C, on SIGTERM, and when the command's terminal is closed, unless the
+// RootContext returns a context that ends on Ctrl-C, on SIGTERM, and when the command's terminal is closed, unless the
 // command runs under nohup. SIGHUP alone, which log rotation sends, has no effect: files are reloaded when they change.
-func rootContext() (context.Context, context.CancelFunc) {
+func RootContext() (context.Context, context.CancelFunc) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	if signal.Ignored(syscall.SIGHUP) {
 		return ctx, stop
