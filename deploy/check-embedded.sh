@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Fails if a built file that the programs embed is not what its sources give. It changes nothing in the checkout.
+# The browser client and the runtimes have checks of their own.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-addons/site/tab/build.sh --check
 examples/build.sh --check
 lab/kernels/build.sh --check
 addons/gpu/kernels.sh --check

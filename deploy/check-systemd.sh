@@ -4,7 +4,7 @@
 #
 #   sudo deploy/check-systemd.sh PACKAGE OLD-PROGRAM
 #
-# OLD-PROGRAM is the sheaf of an earlier release, which one volunteer runs. The machines are containers on a network of
+# OLD-PROGRAM is the sheaf of the last release, which one volunteer runs. The machines are containers on a network of
 # their own. It needs systemd-container, mmdebstrap, iproute2, procps and openssl. ROOT names a Debian system to reuse.
 set -euo pipefail
 package=$(realpath "${1:?usage: deploy/check-systemd.sh PACKAGE OLD-PROGRAM}") old=$(realpath "${2:?name an older sheaf}")

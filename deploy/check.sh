@@ -4,7 +4,7 @@
 #   deploy/check.sh wheel git go tarball package
 #
 #   wheel, git   pip install of a release's wheel, also with the extra, and of the repository
-#   go           go install, then sheaf app python --build
+#   go           go install
 #   tarball      also checks units and docs, installs from a coordinator's /give, and updates
 #   package      the Debian package, unpacked; also checks units and docs
 #   demo         the demo, with the release's program
@@ -12,21 +12,22 @@
 #
 # It tries the tracked files as they are now, with a browser client built from them. It builds for this machine unless
 # PLATFORMS names others, and installs nothing outside a temporary directory. DIST names a directory to keep the release in.
-# The large Python runtimes and llama.wasm are placeholders here; `.ci/run science llama` tests the real ones.
+# The large Python runtimes are placeholders here; `.ci/run science` tests the real ones.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [[ $* =~ ^((wheel|git|go|tarball|package|demo|stale) ?)+$ ]] || { echo "usage: $0 wheel|git|go|tarball|package|demo|stale ..." >&2 && exit 2; }
 module=github.com/sheafgrid/sheaf version=0.0.1 arch=$(go env GOARCH)
 work=$(mktemp -d)
 trap 'jobs -p | xargs -r kill; wait; rm -rf "$work"' EXIT
-dist=${DIST:-$work/dist} builds=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf/python
+dist=${DIST:-$work/dist}
 export GOFLAGS="${GOFLAGS-} -trimpath" GOVULNDB=file://$work/no-database PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
 unset SHEAF_PYTHON
 
-mkdir -p "$work/source" "$builds"
+mkdir -p "$work/source"
 git ls-files -z | xargs -0 cp --parents -t "$work/source"
 cd "$work/source"
 GOGC=400 QUALITY=4 addons/site/tab/build.sh
+rm -rf .ci/records
 git init --quiet --initial-branch main
 git add --force .
 git -c user.name=check -c user.email=check@example.invalid commit --quiet --message "today's files"
@@ -66,9 +67,6 @@ by_go() {
     GIT_CONFIG_KEY_0="url.file://$work/source.insteadOf" GIT_CONFIG_VALUE_0="https://$module" \
     GOPRIVATE=$module GOPROXY="file://$modules/cache/download" GOSUMDB=off GOMODCACHE="$work/modules" GOBIN="$work/go" \
     GOFLAGS="$GOFLAGS -modcacherw" PATH="$(go env GOROOT)/bin:$PATH" go install "$module/cmd/sheaf@latest" 2>&1 | sed '/^go: downloading/d'
-  mkdir -p "$work/home/.cache/sheaf"
-  ln -s "$builds" "$work/home/.cache/sheaf/python" # the same recipe is compiled only once on a machine
-  env --chdir "$work/home" XDG_CACHE_HOME="$work/home/.cache" "$work/go/sheaf" app python --build
   sweep "$work/go"
 }
 
@@ -89,22 +87,18 @@ by_wheel() {
   local venv=$work/home/venv file
   [ ! -e "$venv/share/sheaf/python-data.wasm" ] || fail "a large runtime was installed without the extra"
   "$venv/bin/pip" install --no-index --no-cache-dir --find-links "$dist" 'sheafgrid[science]'
-  for file in "${large[@]}" llama.wasm; do cmp "$work/$file" "$venv/share/sheaf/$file"; done
+  for file in "${large[@]}"; do cmp "$work/$file" "$venv/share/sheaf/$file"; done
   "${outside[@]}" "$venv/bin/sheaf" licenses | grep 'placeholder for python' || fail "sheaf does not find the large runtimes"
 }
 
 large=(python-data.wasm python-science.wasm python-science-licenses.txt)
 
-# stage_placeholders stands in for the start of `.ci/run science llama`, in the copy of the source.
+# stage_placeholders stands in for the start of `.ci/run science`, in the copy of the source.
 stage_placeholders() {
   local file
-  for file in "${large[@]}" llama.wasm; do echo "placeholder for $file" >"$work/$file"; done
-  for_runtimes stage "$work"
-}
-
-for_runtimes() {
-  deploy/tested-runtimes.sh science "$@"
-  deploy/tested-runtimes.sh llama "$@"
+  echo '#!/bin/sh' >.ci/run # this check's own record cannot exist yet
+  for file in "${large[@]}"; do echo "placeholder for $file" >"$work/$file"; done
+  deploy/tested-runtimes.sh stage "$work"
 }
 
 # refused WHAT MESSAGE: no release can be made now.
@@ -118,8 +112,8 @@ approve_placeholders() {
   local file
   stage_placeholders
   refused "untested runtimes" '.ci/run --fresh'
-  for_runtimes approve
-  for file in README.md "$(deploy/tested-runtimes.sh science path)/python-data.wasm" "$(deploy/tested-runtimes.sh llama path)/llama.wasm"; do
+  deploy/tested-runtimes.sh approve
+  for file in README.md "$(deploy/tested-runtimes.sh path)/python-data.wasm"; do
     echo >>"$file"
     refused "a changed $file" '.ci/run --fresh'
     truncate --size -1 "$file"
@@ -133,7 +127,6 @@ release() {
   OUT=$dist PLATFORMS=${PLATFORMS:-linux/$arch} deploy/release.sh $version "$work/release.key" https://releases.example/sheaf
   if [ -e "$dist/sheaf-windows-amd64.exe" ]; then
     go version -m "$dist/sheaf-windows-amd64.exe" | grep wasmtime-go || fail "the program for Windows lacks wasmtime"
-    msiextract --list "$dist"/*.msi | grep python.wasm || fail "the installer lacks Python"
   fi
   awk '/darwin.*tar.gz$|msi$/' "$dist/SHA256SUMS" | while read -r digest name; do
     grep -rh -A 1 --include '*.rb' --include '*.yaml' "/sheaf/$name" "$dist" | grep -i "$digest" || fail "no package manager's manifest lists $name"
@@ -159,7 +152,7 @@ by_stale() {
   for file in addons/site/tab/built/wasm_exec.js internal/licenses/go.txt; do
     echo >>"$file"
     stage_placeholders
-    for_runtimes approve
+    deploy/tested-runtimes.sh approve
     refused "a changed $file" 'is stale'
     git checkout --quiet "$file"
   done
@@ -170,9 +163,9 @@ update() {
   local old=$work/home/old file
   mkdir "$old"
   go build -ldflags "-X main.version=0.0.0" -o "$old/sheaf" ./cmd/sheaf
-  echo old | tee "$old"/{python.wasm,sheaf-gpu,sheaf-licenses.txt} >/dev/null
+  echo old | tee "$old"/{sheaf-gpu,sheaf-licenses.txt} >/dev/null
   "${outside[@]}" SSL_CERT_FILE="$work/node/authority.pem" "$old/sheaf" client update --key "$(cat "$work/release.pub")" --from "$1/download"
-  for file in sheaf python.wasm sheaf-gpu sheaf-licenses.txt; do cmp "$old/$file" "$work/sheaf-$version-linux-$arch/$file"; done
+  for file in sheaf sheaf-gpu sheaf-licenses.txt; do cmp "$old/$file" "$work/sheaf-$version-linux-$arch/$file"; done
 }
 
 # same FOLDER PATH...: the folder has these files and folders of the checkout.
@@ -244,6 +237,7 @@ by_tarball() {
   sweep "$folder"
 }
 
+refused "stale records" 'a release needs them' >/dev/null
 for way in "$@"; do
   echo "--- $way"
   rm -rf "${work:?}/home" && mkdir "$work/home"

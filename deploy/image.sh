@@ -2,12 +2,12 @@
 # Packs a statically linked sheaf for Linux into a container image. It needs neither Docker nor root, only Debian's
 # umoci, jq and ca-certificates. The same inputs and packages give the same bytes.
 #
-#   deploy/image.sh VERSION PROGRAM ARCHIVE [FILE...]
+#   deploy/image.sh VERSION PROGRAM ARCHIVE
 #
-# FILEs, such as python.wasm, go into /usr/share/sheaf. The image is named localhost/sheaf:VERSION, and has the
+# The image is named localhost/sheaf:VERSION, and has the
 # program's architecture. The archive is valid both as an OCI archive and as a Docker archive.
 set -euo pipefail
-[ $# -ge 3 ] || { echo "usage: $0 VERSION PROGRAM ARCHIVE [FILE...]" >&2 && exit 2; }
+[ $# = 3 ] || { echo "usage: $0 VERSION PROGRAM ARCHIVE" >&2 && exit 2; }
 version=$1 program=$2 archive=$3 repo=$(dirname "$0")/.. user=65532
 epoch=${SOURCE_DATE_EPOCH:-$(git -C "$repo" log -1 --format=%ct)}
 settings=$(go version -m "$program")
@@ -21,7 +21,7 @@ root=$work/root layout=$work/layout
 
 mkdir -p "$root"/{data,tmp,etc/ssl/certs,usr/bin,usr/share/sheaf,usr/share/doc/ca-certificates}
 install -m 755 "$program" "$root/usr/bin/sheaf"
-install -m 644 "$repo/LICENSE" "${@:4}" "$root/usr/share/sheaf"
+install -m 644 "$repo/LICENSE" "$root/usr/share/sheaf"
 cat "$repo"/internal/licenses/*.txt >"$root/usr/share/sheaf/sheaf-licenses.txt"
 # Only the package's certificates: the bundle in /etc/ssl also has this machine's private authorities.
 dpkg-query --listfiles ca-certificates | grep '/mozilla/.*\.crt$' | LC_ALL=C sort | xargs -d '\n' awk 1 >"$root/etc/ssl/certs/ca-certificates.crt"

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Builds a release into dist/: programs, Python runtimes, tarballs, Debian packages, the Windows installer, wheels,
+# Builds a release into dist/: programs, the large Python runtimes, tarballs, Debian packages, the Windows installer, wheels,
 # container images and the Helm chart.
 # A key adds the signed manifest by which clients update themselves, and an address adds manifests for winget and
 # Homebrew. The same commit and Debian packages give the same programs.
 #
 #   go run ./deploy/release -new-key release.key           once; keep the file to yourself
-#   .ci/run --fresh all                                    also builds and tests the large Python runtimes and llama.wasm
+#   .ci/run all                                            renews the stale records of the long checks
+#   .ci/run --fresh science                                builds and tests the large Python runtimes
 #   deploy/release.sh 0.4.0 release.key https://releases.example/sheaf
 #
 # What is in dist/ then belongs at that address. Programs trust the key that they were released
@@ -18,7 +19,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ "${1-}" = --packages ]; then
-  echo "$(deploy/python/build.sh --packages) brotli clang-14 lld-14 libclang-rt-14-dev-wasm32 glslang-tools spirv-tools" \
+  echo clang-{14,19} lld-{14,19} llvm-19 wasi-libc libclang-rt-{14,19}-dev-wasm32 libc++{,abi}-19-dev-wasm32 gcc g++ make python3 brotli glslang-tools spirv-tools \
     gcc-mingw-w64-x86-64-win32 wixl msitools umoci jq ca-certificates binutils curl
   exit
 fi
@@ -46,9 +47,10 @@ if [ -e "$out" ] && [ -n "$(ls -A "$out")" ]; then
   echo "$out is not empty: a release is made anew, as a whole" >&2
   exit 1
 fi
-science=$(deploy/tested-runtimes.sh science path)
-llama=$(deploy/tested-runtimes.sh llama path)
+.ci/run --stale >&2
+science=$(deploy/tested-runtimes.sh path)
 deploy/check-go.sh
+addons/site/tab/build.sh --check
 deploy/check-embedded.sh
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
@@ -60,9 +62,7 @@ export SOURCE_DATE_EPOCH CGO_ENABLED=0
 trusted=${RELEASE_KEY:-}
 [ -z "$key" ] || trusted=${trusted:-$(go run ./deploy/release -key "$key" -public)}
 GOBIN="$work" go install -trimpath "$nfpm"
-python=$out/python.wasm licenses=$out/python-licenses.txt notices=$out/sheaf-licenses.txt
-deploy/python/build.sh "$python"
-install -m 644 "$llama/llama.wasm" "$out" # of the packages, only the wheels include it
+notices=$out/sheaf-licenses.txt
 cat internal/licenses/*.txt >"$notices"
 
 # pack ARGUMENTS...: tar, with the same bytes each time.
@@ -122,7 +122,7 @@ for platform in $platforms; do
   [ "$system" != darwin ] || "${SIGN_MACOS:-true}" "$program"
 
   install -m 755 "$program" "$work/$name/sheaf$ending"
-  install -m 644 "$python" "$licenses" "$notices" README.md SECURITY.md LICENSE "$work/$name"
+  install -m 644 "$notices" README.md SECURITY.md LICENSE "$work/$name"
   cp -r --parents docs deploy/prometheus deploy/grafana deploy/slurm/{backfill.sbatch,scavenger.conf} "$work/$name" # where the docs' links and commands expect them
   if [ "$system" = linux ]; then
     helper=$work/$name/sheaf-gpu
@@ -135,11 +135,11 @@ for platform in $platforms; do
   pack -C "$work" "$name" | gzip -n >"$out/$name.tar.gz"
 
   if [ "$system" = linux ]; then
-    VERSION=$version ARCH=$arch PROGRAM=$program HELPER=$helper PYTHON=$python PYTHON_LICENSES=$licenses NOTICES=$notices UNITS=$work/units SHARE=$work/share \
+    VERSION=$version ARCH=$arch PROGRAM=$program HELPER=$helper NOTICES=$notices UNITS=$work/units SHARE=$work/share \
       "$work/nfpm" package --config deploy/debian/nfpm.yaml --packager deb --target "$out/sheaf_${version}_$arch.deb"
-    deploy/image.sh "$version" "$program" "$out/sheaf-$version-image-$arch.tar" "$python" "$licenses"
+    deploy/image.sh "$version" "$program" "$out/sheaf-$version-image-$arch.tar"
   fi
-  python3 publisher/python/backend.py --program "$program" --runtime "$python" --platform "$platform" --version "$version" --out "$out"
+  python3 publisher/python/backend.py --program "$program" --platform "$platform" --version "$version" --out "$out"
 done
 
 # The large runtimes are in no package or update: volunteers get them with the jobs that need them.

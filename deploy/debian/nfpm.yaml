@@ -25,17 +25,6 @@ contents:
     dst: /usr/bin/sheaf-gpu
     expand: true
     file_info: {mode: 0755}
-  - src: ${PYTHON}
-    dst: /usr/share/sheaf/python.wasm
-    expand: true
-    file_info: {mode: 0644}
-  - src: ${PYTHON_LICENSES}
-    dst: /usr/share/sheaf/python-licenses.txt
-    expand: true
-    file_info: {mode: 0644}
-  - src: ../../sheaf/python-licenses.txt
-    dst: /usr/share/doc/sheaf/python-licenses.txt
-    type: symlink
   - src: ${UNITS}/*
     dst: /usr/lib/systemd/system/
     expand: true

@@ -25,8 +25,11 @@ llama.wasm: $(upstream) $(own:=.o) licenses.o
 	$(SHEAF) c++ -Wl,--strip-all -o $@ $^
 
 # Every job passes the module on, so it carries its own notices.
-licenses.o: llama.cpp/LICENSE llama.cpp/licenses/LICENSE-jsonhpp /usr/share/doc/wasi-libc/copyright
-	{ echo 'const char *licenses = R"notices('; tail -n +1 $^; echo ')notices";'; } >licenses.cpp
+llama-licenses.txt: llama.cpp/LICENSE llama.cpp/licenses/LICENSE-jsonhpp /usr/share/doc/wasi-libc/copyright
+	tail -n +1 $^ >$@
+
+licenses.o: llama-licenses.txt
+	{ echo 'const char *licenses = R"notices('; cat $<; echo ')notices";'; } >licenses.cpp
 	$(SHEAF) c++ -c -o $@ licenses.cpp
 
 speed = $(if $(filter $<,$(arithmetic)),-O2,-Os)

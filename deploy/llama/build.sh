@@ -21,7 +21,8 @@ recipe=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 sheaf=$(realpath "$(command -v "${SHEAF:-sheaf}")")
 
 # Upstream's objects take minutes to compile, so they are kept for as long as nothing changes that affects them.
-work=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf/llama/$(cd "$recipe" && cat build.sh Makefile include/* ../../publisher/toolchain/toolchain.go | sha256sum | cut -c 1-16)
+inputs=$(cd "$recipe" && find build.sh Makefile include ../../publisher/toolchain/toolchain.go ../../publisher/toolchain/support -type f | LC_ALL=C sort | xargs cat | sha256sum)
+work=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf/llama/$(echo "$inputs" | cut -c 1-16)
 mkdir -p "$work"
 cd "$work"
 exec 9>lock

@@ -30,7 +30,7 @@ $(tarball arm64 on_arm && tarball amd64 on_intel)
 
   def install
     bin.install "sheaf"
-    pkgshare.install "python.wasm", "python-licenses.txt", "sheaf-licenses.txt"
+    pkgshare.install "sheaf-licenses.txt"
     doc.install "docs"
     generate_completions_from_executable(bin/"sheaf", "completion")
   end

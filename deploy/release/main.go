@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"aead.dev/minisign"
@@ -112,7 +111,7 @@ func release(keyFile, version, dir string) error {
 		f, installedAs := update.File{Name: e.Name()}, e.Name()
 		if parts := program.FindStringSubmatch(f.Name); parts != nil {
 			installedAs, f.Platform = parts[1]+parts[4], parts[2]+"/"+parts[3]
-		} else if !slices.Contains([]string{update.PythonRuntime, update.PythonLicenses, update.Licenses}, f.Name) {
+		} else if f.Name != update.Licenses {
 			continue
 		}
 		if f.Size, f.SHA256, err = hashing.File(filepath.Join(dir, e.Name())); err != nil {

@@ -3,7 +3,7 @@
 #
 #   deploy/windows/build.sh VERSION DIR [PUBLIC-KEY [ADDRESS]]
 #
-# The program takes updates from ADDRESS that are signed with PUBLIC-KEY. The installer includes python.wasm if DIR has it.
+# The program takes updates from ADDRESS that are signed with PUBLIC-KEY.
 # SIGN_WINDOWS names a program that signs a file in place: see docs/build/releases.md.
 set -euo pipefail
 version=${1:?usage: deploy/windows/build.sh VERSION DIR [PUBLIC-KEY [ADDRESS]]} out=$(realpath -m "${2:?name a directory}")
@@ -42,10 +42,6 @@ code=$(python3 -c 'import sys, uuid; print(uuid.uuid5(uuid.NAMESPACE_URL, sys.ar
 variables=(-D "Version=$version" -D "ProductCode=${code^^}")
 cp "$program" "$tray" deploy/windows/sheaf.{wxs,ico} "$work"
 cat internal/licenses/*.txt >"$work/sheaf-licenses.txt"
-if [ -e "$out/python.wasm" ]; then
-  cp "$out"/python{.wasm,-licenses.txt} "$work"
-  variables+=(-D Python=yes)
-fi
 env --chdir "$work" wixl --arch x64 "${variables[@]}" --output "$installer" sheaf.wxs
 
 # Debian 12's wixl cannot express the rest.
@@ -56,7 +52,7 @@ changes=(-q "UPDATE InstallExecuteSequence SET Condition = 'NOT Installed OR REI
 changes+=(-q "UPDATE Component SET Condition = 'ATLOGIN OR NOT OLDER' WHERE Component = 'Login'"
   -q "UPDATE Property SET Value = 'OLDER;NEWER;ATLOGIN' WHERE Property = 'SecureCustomProperties'")
 # Uninstalling removes what self-updates leave behind (addons/desktop/update). Wine ignores wildcards, so most names are spelled out.
-leftovers=(sheaf{,-tray}.{old,new}.exe python.{old,new}.wasm {sheaf,python}-licenses.txt.{old,new} .sheaf.exe.lock '*.old.*')
+leftovers=(sheaf{,-tray}.{old,new}.exe sheaf-licenses.txt.{old,new} .sheaf.exe.lock '*.old.*')
 for i in "${!leftovers[@]}"; do
   changes+=(-q "INSERT INTO RemoveFile (FileKey, Component_, FileName, DirProperty, InstallMode) \
     VALUES ('left$i', 'Programs', 'left$i|${leftovers[i]}', 'INSTALLDIR', 2)")

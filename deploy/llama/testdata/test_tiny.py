@@ -1,6 +1,6 @@
 """Tests of llama.wasm with a tiny model whose weights are all zero, so that logit_bias decides what it writes.
 
-SHEAF names the program, and LLAMA the module.
+SHEAF names the program. LLAMA may name another module than the one in it.
 """
 
 import hashlib
@@ -46,7 +46,7 @@ def run(bodies, model=None, chunksize=100_000):
         Path(folder, "requests.jsonl").write_text("\n".join(lines))
         Path(folder, "tiny.gguf").write_bytes(model or tiny_model())
         command = [os.environ["SHEAF"], "job", "run", "requests.jsonl", "--model=tiny.gguf", "--gather=."]
-        command += ["--runtime", os.environ["LLAMA"], f"--chunksize={chunksize}"]
+        command += ["--runtime", os.environ.get("LLAMA", ""), f"--chunksize={chunksize}"]
         done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
         answers = Path(folder, "answers.jsonl")
         return done, [json.loads(line) for line in answers.read_bytes().splitlines()] if answers.exists() else []
