@@ -31,6 +31,7 @@ once() {
 }
 
 need_sheaf() { once sheaf go build -o "$BUILT" ./cmd/sheaf; }
+need_lab() { need_sheaf && once lab go build -o "$BUILT" ./cmd/sheaf-lab; } # sheaf-lab starts the sheaf beside it
 
 # strictly go test ARGUMENT...: also fails if a pattern after -run or -skip matches nothing, or if a test is skipped for a
 # reason that is not in .ci/skips.txt.
@@ -95,12 +96,6 @@ need_compilers() {
   read -ra packages < <(deploy/release.sh --packages)
   need "${packages[@]}" python3-venv
   uses python3 --version
-}
-
-need_runtime() {
-  need_compilers
-  SHEAF_PYTHON=$(deploy/python/build.sh)
-  export SHEAF_PYTHON
 }
 
 # need_release: a release in $BUILT/dist. It is the one from the part releases, if that has passed in this run.

@@ -11,12 +11,12 @@ DESKTOP='go:addons/desktop go:addons/batch'
 SANDBOX='test:internal/sandbox lab/wasmtest task/matmul'
 LIBRARY='go:publisher/cluster go:addons/porting go:addons/slurm go:addons/commons/quotes go:addons/boinc/boincimport go:cmd/sheaf/internal/projects'
 JOBS=go:cmd/sheaf/internal/jobs
-RUNTIME='go:.'
+RUNTIME=go:addons/cpython/builtin
 PYTHON="$RUNTIME $LIBRARY publisher/python pyproject.toml"
 
 # What drives real processes, without the product that it imports.
 HARNESS=':(glob)cmd/sheaf/*.go cmd/sheaf/testdata/add.wasm internal/sandbox/testdata/*.wasm go:examples'
-HARNESS+=' lab/processes lab/bench lab/loadgen lab/liar lab/freeport'
+HARNESS+=' lab/processes lab/faults lab/bench lab/trials lab/figures lab/boinchost lab/lab.go lab/loadgen lab/liar lab/freeport'
 
 # script_files NAME...: the inputs for these scripts of cmd/sheaf.
 script_files() { printf '%s ' "$HARNESS" && printf 'cmd/sheaf/testdata/script/%s.txt ' "$@"; }

@@ -79,7 +79,7 @@ async function firstMinute(page, plain, base, picture) {
   await page.getByLabel("Your name").fill("Zoë <i>");
   await page.locator("#pending", { hasText: /[1-9]/ }).waitFor({ timeout: 60e3 });
   check(await page.locator("#credit").textContent() === "0", "credit is pending before any is final");
-  check(/0 confirmed, [1-9].* pending/.test(run("client", "status")) && /^[1-9].* credit is pending/m.test(run("client", "credit")), "status and credit say so too");
+  check(["status", "credit"].every((name) => /\b0 confirmed for 0 results, [1-9]\S* pending/.test(run("client", name))), "status and credit say so too");
   check(await page.getByRole("heading", { name: "digits" }).isVisible() && await shows(page, about), "the job's name and its project's description");
   const shown = await page.request.get(await page.locator(".work img").evaluate((img) => img.decode().then(() => img.src)));
   check((await shown.body()).equals(Buffer.from(await (await fetch(picture)).arrayBuffer())), "and the project's own picture");

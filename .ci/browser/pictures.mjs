@@ -1,6 +1,6 @@
 // Makes the manual's pictures from the running product: a plot, the website, a computing tab and the client's page.
 //
-//     SHEAF_PYTHON=python.wasm node pictures.mjs SHEAF DIRECTORY
+//     node pictures.mjs SHEAF DIRECTORY
 import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Lab, freePort, root, tally, until } from "./tab-lab.mjs";

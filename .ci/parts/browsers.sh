@@ -79,6 +79,5 @@ check long pictures "$tab $RUNTIME" go:addons/site/web go:addons/tables/plot .ci
 pictures() {
   need_tab
   step "the README's pictures can be made"
-  need_runtime
   node .ci/browser/pictures.mjs "$BUILT/tab/sheaf" "$OUTPUT"
 }

@@ -10,7 +10,10 @@ agreement() {
   need gcc libc6-dev
   go vet "${as_released[@]}" ./internal/sandbox
   tests "${as_released[@]}" -run 'TestOutcomes|TestTraps|TestNothingEscapes|TestCodeIsKept|Wasmtime' ./internal/sandbox -args -edges 300
+}
 
+check long arm64 "$SANDBOX"
+arm64() {
   step "both engines on an emulated arm64"
   need qemu-user-static gcc-aarch64-linux-gnu libc6-dev-arm64-cross
   tests "${as_released[@]}" -run 'TestArm64Conforms|TestArm64Agrees' ./internal/sandbox -args -arm64

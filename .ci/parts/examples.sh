@@ -13,12 +13,13 @@ primer3() {
   cluster primer3 --tasks 220 DIR
 }
 
-check long containers "$clusters" examples/containers lab/bench
+check long containers "$clusters" examples/containers lab/{bench,trials,figures}
 containers() {
+  need_lab
   step "Fortran in an image, beside a liar"
   need mmdebstrap umoci skopeo gfortran
   cluster containers --images "$TOOLS/images" DIR
-  "$BUILT/sheaf" bench image "$TOOLS/images/fortran.tar" --runs 1 --json | tail -n 1
+  "$BUILT/sheaf-lab" bench image "$TOOLS/images/fortran.tar" --runs 1 --json | tail -n 1
 }
 
 check long downloads "$NODE $AGENT $HARNESS" deploy/nginx-mirror.conf

@@ -3,12 +3,12 @@
 
 check short kills "$NODE $AGENT $LIBRARY $HARNESS"
 kills() {
-  need_sheaf
+  need_lab
   step "a short chain, timed"
-  "$BUILT/sheaf" bench chain --rounds 10 --jobs 20 --json | tail -n 1
+  "$BUILT/sheaf-lab" bench chain --rounds 10 --jobs 20 --json | tail -n 1
 
   step "kill -9, three rounds"
-  "$BUILT/sheaf" bench kill --rounds 3 --json | tail -n 1
+  "$BUILT/sheaf-lab" bench kill --rounds 3 --json | tail -n 1
 }
 
 check long histories "$NODE $HARNESS" test:lab/histories

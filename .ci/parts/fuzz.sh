@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# Every fuzz target, for a few seconds. Their seeds and earlier findings run in the part tests.
+# Every fuzz target, for a minute. Their seeds and earlier findings run in the part tests.
 
 fuzz() { # DIRECTORY BINARY TARGET
-  if (cd "$1" && "$2" -test.run '^$' -test.fuzz "^$3\$" -test.fuzztime 2s -test.fuzzminimizetime 10x \
+  if (cd "$1" && "$2" -test.run '^$' -test.fuzz "^$3\$" -test.fuzztime 1m -test.fuzzminimizetime 10x \
     -test.fuzzcachedir "$TOOLS/fuzz") >"$OUTPUT/fuzz.log" 2>&1; then return; fi
   # Go's fuzzing sometimes reports its own end of time as a failure; a real one
   # names the input that failed.

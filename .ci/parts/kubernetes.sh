@@ -27,7 +27,7 @@ set_up() {
   image=$BUILT/dist/sheaf-0.0.1-image-$(go env GOARCH).tar chart=$BUILT/dist/sheaf-0.0.1-chart.tgz
 }
 
-check short image "$deployed"
+check long image "$deployed"
 image() {
   step "the image computes a job under runc"
   set_up

@@ -13,6 +13,9 @@ golang() {
   unformatted=$(files '*.go' ':!*/testdata/*' | xargs "$TOOLS/gofumpt" -l)
   [ -z "$unformatted" ] || fail "gofumpt would change: $unformatted"
 
+  step "plain statements, in the code since the rule began"
+  go run ./lab/plaincheck ef26e938
+
   step "modules are tidy"
   GOFLAGS="" go mod tidy -diff
 

@@ -1,10 +1,10 @@
 # shellcheck shell=bash
 # A cluster replaces a BOINC project's server.
 
-check long clients "$NODE $HARNESS" go:addons/boinc lab/boinctest lab/bench/orbit
+check long clients "$NODE $HARNESS" go:addons/boinc lab/boinctest lab/trials/orbit
 clients() {
   need boinc-client gcc libc6-dev
-  need_sheaf
+  need_lab
   step "BOINC's own clients carry on, one with an account key and one with a weak key"
-  "$BUILT/sheaf" bench boinc-client move
+  "$BUILT/sheaf-lab" bench boinc-client move
 }

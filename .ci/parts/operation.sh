@@ -68,10 +68,10 @@ boinc_client() {
   local story status=0
   local -A runs
   need boinc-client
-  need_sheaf
+  need_lab
   step "BOINC's own client, whose stories mostly wait"
   for story in volunteer faults kills programs profile; do
-    "$BUILT/sheaf" bench boinc-client $story --kills 12 >"$OUTPUT/$story.log" 2>&1 &
+    "$BUILT/sheaf-lab" bench boinc-client $story --kills 12 >"$OUTPUT/$story.log" 2>&1 &
     runs[$story]=$!
   done
   for story in "${!runs[@]}"; do
@@ -81,6 +81,6 @@ boinc_client() {
   done
 
   step "simulated clients"
-  "$BUILT/sheaf" bench boinc --seconds 1 --hosts 32 --json | tail -n 1
-  "$BUILT/sheaf" bench boinc-cpu --turns 1 --task 500ms --json | tail -n 1
+  "$BUILT/sheaf-lab" bench boinc --seconds 1 --hosts 32 --json | tail -n 1
+  "$BUILT/sheaf-lab" bench boinc-cpu --turns 1 --task 500ms --json | tail -n 1
 }

@@ -9,19 +9,34 @@ race() {
   many="$many|TestStuckHostPinsNoChunk|TestSealedJobIsStillThere|TestJobsWithABoundEnd|TestKilledAtAnyMoment|TestBeginningsCount|TestNoMoreThanOneInterval"
   many="$many|TestOutcomes|TestNothingEscapes|TestNative|TestLimitOn|TestExtreme|StateOfATrail|StatesOfATrail|TestPieces|TestLarge|TestSeedDecides|TestEveryProgram"
   many="$many|TestErrata|TestACorrectionMarks|TestBackEnds|TestProductsHave|TestDocumentedLimits|$(scripts backup check checkpoint compare dispute help image kernels large load log mistakes native members proof sandbox segment sim story)"
+  many="$many|TestTutorial|$(scripts array array_setup array_warnings models module python requests split)" # these compile large runtimes
   CGO_ENABLED=1 cached_tests -race -short -run . -skip "$many" "$@" # -run includes the slow tests
 }
 
-check short detector . 'except:*.md' except:docs except:.ci
-detector() {
+# Packages that start no goroutine.
+quiet='/(task|task/charter|task/sheaves|validation|examples|examples/mnist/tests|deploy/python|publisher/(params|table)|internal/(wasm|carbon|sandbox/native)|lab/(wasmtest|statebench|trust|fleet|virtual|script|volunteers)|coordinator/(state|schedule)|client/plan|addons/(commons/audit|desktop/settings|desktop/sharing/division|desktop/update|tables/plot)|internal/sandbox/wasi)$'
+core='/sheaf/(client|coordinator|storage|internal/remote|publisher/referee)(/|$)'
+
+# race_in GREP-ARGUMENT...: tests the packages whose paths grep selects.
+race_in() {
   need_compilers
   need libc6-dev mesa-vulkan-drivers libvulkan1 vulkan-validationlayers dbus-daemon systemd binutils llvm-14 zsh fish
   # By default, each of the scripts' commands would sleep for a second, and a race in a background process would go unnoticed.
   export GORACE='atexit_sleep_ms=0 halt_on_error=1'
   GORACE+=" clear_shadow_mmap_threshold=$((32 << 20))" # mapping new shadow memory for every buffer is slower than clearing it
-  step "race detector, in all packages that start goroutines"
-  quiet='/(task|task/charter|task/sheaves|validation|examples|examples/mnist/tests|deploy/python|publisher/(params|table)|internal/(wasm|carbon|sandbox/native)|lab/(coreonly|wasmtest|statebench|trust|fleet|virtual|script|volunteers)|coordinator/(state|schedule)|client/plan|addons/(commons/audit|desktop/settings|desktop/sharing/division|desktop/update|tables/plot)|internal/sandbox/wasi)$'
-  mapfile -t packages < <(go list ./... | grep -vE "$quiet")
+  mapfile -t packages < <(go list ./... | grep -vE "$quiet" | grep -E "$@")
   race "${packages[@]}"
+}
+
+check short detector . 'except:*.md' except:docs except:.ci
+detector() {
+  step "the coordinator, the client, the stores and the referee"
+  race_in "$core"
   CGO_ENABLED=1 cached_tests -race -run TestFrozenState ./coordinator/state # its only test with two goroutines
+}
+
+check long clusters . 'except:*.md' except:docs except:.ci
+clusters() {
+  step "whole clusters, the commands and the add-ons"
+  race_in --invert-match "$core"
 }

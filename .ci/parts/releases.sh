@@ -1,14 +1,20 @@
 # shellcheck shell=bash
 # A real release, and every way to install Sheaf.
 
-check short installing "$PYTHON $AGENT" deploy examples .go-version go:addons/desktop/update go:cmd/sheaf-{gpu,tray} go:addons/site/sheaf-tab internal/{licenses,matrix} \
+check short embedded deploy/check-embedded.sh go:deploy/licenses internal/{licenses,matrix} examples lab/kernels addons/gpu publisher/{numeric,toolchain}
+embedded() {
+  need_compilers
+  need_sheaf # or two checks would compile the same packages
+  step "the examples, kernels and licenses in the program match their sources"
+  deploy/check-embedded.sh
+}
+
+check long installing "$PYTHON $AGENT" deploy examples README.md .go-version go:addons/desktop/update go:cmd/sheaf-{gpu,tray} go:addons/site/sheaf-tab internal/{licenses,matrix} \
   addons/{gpu,manual,site/tab} lab/{kernels,demo} publisher/numeric addons/site/give.go go:addons/site/web
 installing() {
-  uses sed -n '/^\x60\x60\x60[a-z]/,/^\x60/p' README.md # its blocks of code
   step "a release for all systems; the README's sweep after each way to install"
   need_compilers
   need systemd curl qemu-user-static gcc-aarch64-linux-gnu libc6-dev-arm64-cross
-  # git is first, so that with empty caches pip itself has to build the runtime.
   DIST=$BUILT/full PLATFORMS="linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64" deploy/check.sh git go wheel tarball package demo
 
   step "the release's program for arm64 starts"

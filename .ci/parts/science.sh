@@ -17,7 +17,7 @@ runtimes() {
   need "${packages[@]}" python3-venv
   SHEAF_PYTHON=$(deploy/python/build.sh --science)
   export SHEAF_PYTHON
-  deploy/tested-runtimes.sh science stage "${SHEAF_PYTHON%/*}"
+  deploy/tested-runtimes.sh stage "${SHEAF_PYTHON%/*}"
 
   step "scripts, on both engines"
   CGO_ENABLED=1 go build -tags "wasmtime,$TAGS" -ldflags "-linkmode external -extldflags -static" -o "$BUILT/both-engines" ./cmd/sheaf
@@ -42,5 +42,5 @@ runtimes() {
   step "the libraries' own tests"
   deploy/python/numpy-tests/run.py --sheaf "$BUILT/both-engines" pandas matplotlib scipy sklearn
 
-  deploy/tested-runtimes.sh science approve # must come last
+  deploy/tested-runtimes.sh approve # must come last
 }

@@ -1,6 +1,14 @@
 # shellcheck shell=bash
 # Other CPUs, systems and networks. The part releases builds for them, and the part engines emulates arm64.
 
+check short builds "$ALL_GO"
+builds() {
+  step "the programs compile for Windows and macOS"
+  for system in windows/amd64 darwin/arm64; do
+    GOOS=${system%/*} GOARCH=${system#*/} go build -gcflags='all=-N -l -dwarf=false' ./cmd/... # nothing runs them, so optimizing would be wasted
+  done
+}
+
 check long vet "$ALL_GO"
 vet() {
   export GOGC=400 GOMEMLIMIT=4GiB

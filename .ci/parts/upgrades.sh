@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Upgrades from each release.
+# Upgrades from each release: node by node from the last, and with a stop from the others.
 
 from() { # VERSION PATTERN
   released "$1"
@@ -8,15 +8,13 @@ from() { # VERSION PATTERN
 
 check short rolling "$OPERATOR $AGENT $HARNESS" test:coordinator/state
 rolling() {
-  for release in $(releases); do
-    step "from $release, one machine at a time, and back"
-    from "$release" 'TestOldAndNewProgramsMeet|TestMixedTimings|TestRollingUpgrade/from'
-    from "$release" TestRescueUnderLoad/released
-  done
-
   last=$(releases | tail -n 1)
-  step "health in a cluster with nodes of $last"
-  from "$last" TestMixedClusterHealth
+  step "from $last, one machine at a time, and back"
+  from "$last" 'TestOldAndNewProgramsMeet|TestMixedTimings|TestMixedClusterHealth|TestRollingUpgrade/from'
+  from "$last" TestRescueUnderLoad/released
+
+  step "the manual of $last"
+  from "$last" TestReleasedManualHolds
 
   step "$last reads the same state from a log"
   go test -C "$RELEASED/$last" -vet=off -c -o "$BUILT/state.test" ./coordinator/state
@@ -24,8 +22,16 @@ rolling() {
   tests ./coordinator/state -run TestTheLastReleaseReadsTheSame -args -released "$BUILT/state.test" -released-version "$version"
 }
 
-check long year "$OPERATOR $AGENT $HARNESS"
+check long stopped "$OPERATOR $AGENT $HARNESS" .ci/releases.txt
+stopped() {
+  for release in $(releases | head -n -1); do
+    step "from $release: stop, upgrade and start"
+    from "$release" TestStoppedUpgrade
+  done
+}
+
+check long year "$OPERATOR $AGENT $HARNESS" .ci/releases.txt
 year() {
   step "a year of operation, and an upgrade to a future version"
-  from 0.1.0 'TestAYearOfOperation|TestRollingUpgrade/to'
+  from "$(releases | tail -n 1)" 'TestAYearOfOperation|TestRollingUpgrade/to'
 }

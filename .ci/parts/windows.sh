@@ -20,7 +20,7 @@ for_windows=$(packages_for 'windows*' | sed 's|^\./\(.*\)|:(glob)\1/*.go|' | xar
 
 wine_tests() { GOOS=windows tests -ldflags '-s -w' -exec "$PWD/.ci/wine.sh" "$@"; }
 
-check short own_code "$wine $for_windows $AGENT $SANDBOX"
+check long own_code "$wine $for_windows $AGENT $SANDBOX"
 own_code() {
   start_wine
   step "the short tests of the packages with code for Windows"
@@ -37,7 +37,7 @@ own_code() {
     -run 'TestOutcomesOnRecord|TestTraps|TestDeepRecursion' ./internal/sandbox
 }
 
-check short guide "$wine $DESKTOP" test:cmd/sheaf-tray addons/desktop/trayapp .ci/windows-guide.sh internal/sandbox/testdata/steps.wasm
+check long guide "$wine $DESKTOP" test:cmd/sheaf-tray addons/desktop/trayapp .ci/windows-guide.sh internal/sandbox/testdata/steps.wasm
 guide() {
   start_wine
   step "the commands of the volunteer's guide, and the tray"

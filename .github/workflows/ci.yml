@@ -1,5 +1,5 @@
 # Runs each part of .ci/run on a machine of its own: the short checks for every change, and all checks once a week.
-# The machines start empty, so no result is reused. See docs/build/ci.md.
+# The machines start empty, so only the committed records are reused. See docs/build/ci.md.
 name: CI
 
 on:
@@ -58,12 +58,6 @@ jobs:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
         if: startsWith(matrix.part, 'kubernetes')
-      - uses: actions/cache@v4
-        with:
-          path: |
-            ~/.cache/sheaf/python/*/python*
-            ~/.cache/sheaf/python/*/*.tar.gz
-          key: runtimes-${{ matrix.part }}-${{ hashFiles('deploy/python/**', 'task/matmul/matmul.h') }}
       - env:
           PART: ${{ matrix.part }}
         run: |

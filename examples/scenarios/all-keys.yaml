@@ -1,4 +1,4 @@
-# Every key of a scenario for sheaf sim trust, each with the value that holds where a
+# Every key of a scenario for sheaf-lab sim trust, each with the value that holds where a
 # file does not name it. The one difference: a file without "groups" has honest hosts only.
 hosts: 10000
 tasks: 1000000

@@ -12,6 +12,9 @@ import (
 // checkScript lists the checks, or runs one.
 const checkScript = ".ci/check.sh"
 
+// harness is what every check runs on, besides its own part.
+var harness = []string{checkScript, ".ci/common.sh", ".ci/go-tool.sh", ".ci/skips.txt", "go:lab/stricttest"}
+
 // check is a shell function of one part, together with its state in this run.
 type check struct {
 	part, name string
@@ -19,6 +22,7 @@ type check struct {
 	inputs     []string // see tree.resolve
 	alone      bool     // it measures time or load, so nothing may run beside it
 	always     bool     // it is never reused, because Go's test cache decides what it repeats
+	committed  bool     // its record is in the repository, and holds on every machine
 
 	key    string // the hash of its inputs
 	state  state
@@ -68,22 +72,27 @@ func loadChecks(names []string) ([]*check, error) {
 	return checks, nil
 }
 
-// parseCheck reads "PART FORM NAME [--alone] [--always] INPUT...".
+// parseCheck reads "PART FORM NAME [--alone] [--always] [--committed] INPUT...".
 func parseCheck(line string) (*check, error) {
 	words := strings.Fields(line)
 	if len(words) < 4 || words[1] != "short" && words[1] != "long" {
 		return nil, fmt.Errorf("%q does not declare a check; write: check short|long FUNCTION INPUTS", strings.TrimSpace(line))
 	}
-	c := &check{part: words[0], form: words[1], name: words[2], state: due}
+	c := &check{part: words[0], form: words[1], name: words[2], committed: words[1] == "long", state: due}
 	for _, word := range words[3:] {
 		switch word {
 		case "--alone":
 			c.alone = true
 		case "--always":
 			c.always = true
+		case "--committed":
+			c.committed = true
 		default:
 			c.inputs = append(c.inputs, word)
 		}
+	}
+	if !c.committed { // renewing all committed records would take hours
+		c.inputs = append(c.inputs, harness...)
 	}
 	return c, nil
 }

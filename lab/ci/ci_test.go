@@ -89,11 +89,16 @@ func expect(t *testing.T, o options, checks, verdict string) string {
 	return out.String()
 }
 
-const everything = "build passed, links passed, unit passed"
+const (
+	everything = "build passed, links passed, unit passed"
+	unitRecord = committedDir + "/code.unit.json"
+)
 
 func TestPlantedBugsFailTheRightChecks(t *testing.T) {
 	o := newProject(t)
 	expect(t, o, everything, "PASSED")
+	record, err := os.ReadFile(unitRecord)
+	must(t, err)
 	for _, c := range []struct{ kind, file, checks string }{
 		{"a source file", "app/app.go", "build FAILED, unit FAILED"},
 		{"an imported package", "lib/lib.go", "build FAILED, unit FAILED"},
@@ -121,13 +126,34 @@ func TestPlantedBugsFailTheRightChecks(t *testing.T) {
 			if !existed {
 				must(t, os.Remove(c.file))
 			}
+			write(t, unitRecord, string(record)) // a failure removes it
 		})
 	}
 	expect(t, o, "links passed", "PASSED")
 	write(t, ".ci/parts/docs.sh", project[".ci/parts/docs.sh"]+"\nlinks() { false; true; }")
 	expect(t, o, "links FAILED", "FAILED")
 	write(t, ".ci/common.sh", "uses() { false; }")
-	expect(t, o, "build FAILED, links FAILED, unit FAILED", "FAILED")
+	expect(t, o, "build FAILED, links FAILED", "FAILED")
+}
+
+func TestCommittedRecordsHoldOnAnotherMachine(t *testing.T) {
+	o := newProject(t)
+	write(t, ".ci/parts/code.sh", strings.ReplaceAll(project[".ci/parts/code.sh"], "() { ", "() { uses cat ../tool; "))
+	expect(t, o, everything, "PASSED")
+	o.cache = t.TempDir()
+	write(t, "../tool", "version 2")
+	expect(t, o, "build passed, links passed", "PASSED")
+	must(t, run(t.Context(), options{stale: true}, t.Output()))
+
+	// A stale record is named. It stops a release, but no commit.
+	write(t, "app/testdata/input", "changed")
+	o.names = nil
+	if out := expect(t, o, "", "PASSED"); !strings.Contains(out, "a release needs them: code:unit\n") {
+		t.Error(out)
+	}
+	if err := run(t.Context(), options{stale: true}, t.Output()); err != errFailed {
+		t.Errorf("--stale gave %v", err)
+	}
 }
 
 func TestAFreshRunReusesNothingAndItsFailureStands(t *testing.T) {
@@ -232,12 +258,12 @@ func TestChangesToSheafReachTheirChecks(t *testing.T) {
 		}
 	}
 	for file, want := range map[string]string{
-		"docs/use/tutorial.md":                  "python:tutorial -race:detector",
-		"cmd/sheaf/internal/jobs/show.go":       "race:detector lint:golang operation:stories -science:runtimes",
+		"docs/use/tutorial.md":                  "tests:slow -race:detector",
+		"cmd/sheaf/internal/jobs/show.go":       "race:detector race:clusters lint:golang operation:stories -science:runtimes",
 		"addons/desktop/page/page.go":           "race:detector browsers:page -soak:upgraded",
 		"coordinator/state/filter.go":           "race:detector soak:upgraded upgrades:rolling faults:histories -engines:wasmtime",
 		"internal/wasm/tune.go":                 "engines:agreement browsers:same_results science:runtimes",
-		"deploy/python/cpython.sh":              "python:runtime releases:installing science:runtimes lint:shell",
+		"deploy/python/cpython.sh":              "runtimes:cpython -runtimes:llama releases:installing science:runtimes lint:shell",
 		"publisher/python/sheaf/_table.py":      "python:package environments:functions",
 		"cmd/sheaf/testdata/script/members.txt": "operation:backups",
 	} {

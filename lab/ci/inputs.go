@@ -44,12 +44,13 @@ var (
 
 func listFiles(pathspec string) ([]string, error) {
 	out, err := output("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", pathspec)
-	return strings.FieldsFunc(out, func(r rune) bool { return r == 0 }), err
+	names := strings.FieldsFunc(out, func(r rune) bool { return r == 0 })
+	return slices.DeleteFunc(names, func(name string) bool { return path.Dir(name) == committedDir }), err
 }
 
 func readTree() (*tree, error) {
 	commit, err := output("git", "rev-parse", "--short=8", "HEAD")
-	changes, statusErr := output("git", "--no-optional-locks", "status", "--porcelain")
+	changes, statusErr := output("git", "--no-optional-locks", "status", "--porcelain", "--", ":!"+committedDir)
 	names, listErr := listFiles(".")
 	if err := errors.Join(err, statusErr, listErr); err != nil {
 		return nil, err

@@ -31,6 +31,7 @@ type options struct {
 	lanes int    // how many checks run at a time; 0 lets the machine's load decide
 	fresh bool
 	list  bool
+	stale bool
 }
 
 var (
@@ -40,8 +41,9 @@ var (
 
 func main() {
 	o := options{cache: os.Getenv("CI_CACHE")}
-	flag.BoolVar(&o.fresh, "fresh", false, "reuse no result, as a release must")
+	flag.BoolVar(&o.fresh, "fresh", false, "reuse no result")
 	flag.BoolVar(&o.list, "list", false, "only say which checks would run")
+	flag.BoolVar(&o.stale, "stale", false, "only name the checks whose committed records are stale, and fail if there are any")
 	flag.IntVar(&o.lanes, "jobs", 0, "how many checks run at a time (default: one for every two cores, at least two, and another while cores are idle)")
 	flag.Usage = func() {
 		fmt.Fprint(os.Stderr, usage)
@@ -79,6 +81,13 @@ func run(ctx context.Context, o options, out io.Writer) error {
 		return err
 	}
 	r := &runner{options: o, tree: tree, out: out}
+	if o.stale {
+		found, err := r.reportStale(out)
+		if found {
+			return errFailed
+		}
+		return err
+	}
 	if err := r.plan(checks); err != nil {
 		return err
 	}

@@ -15,15 +15,26 @@ const recordLifetime = 30 * 24 * time.Hour
 
 // record says that a check has passed with the inputs of one key.
 type record struct {
+	Key    string
 	Commit string
 	Took   time.Duration
 	CPU    time.Duration
-	Tools  map[string]string // what each command that the check named with "uses" printed
-	Tests  []string          // the Go tests that passed, as "PACKAGE TEST"
+	Tools  map[string]string `json:",omitempty"` // what each command that the check named with "uses" printed
+	Tests  []string          `json:",omitempty"` // the Go tests that passed, as "PACKAGE TEST"
 }
 
 func (r *runner) recordPath(c *check) string {
+	if c.committed {
+		return filepath.Join(committedDir, c.part+"."+c.name+".json") // Windows allows no colon
+	}
 	return filepath.Join(r.cache, "passed", c.String()+"-"+c.key+".json")
+}
+
+// readRecord returns the record that a check has passed with its present inputs, if there is one.
+func (r *runner) readRecord(c *check) (earlier record, ok bool) {
+	text, _ := os.ReadFile(r.recordPath(c)) // without a readable record, the check runs
+	err := json.Unmarshal(text, &earlier)
+	return earlier, err == nil && earlier.Key == c.key
 }
 
 // plan gives each check its key, and marks those that can be reused.
@@ -34,9 +45,8 @@ func (r *runner) plan(checks []*check) (err error) {
 		if c.key, err = r.tree.key(c.inputs); err != nil {
 			return fmt.Errorf("%s: %w", c, err)
 		}
-		var earlier record
-		text, _ := os.ReadFile(r.recordPath(c)) // without a readable record, the check runs
-		if !r.fresh && !c.always && json.Unmarshal(text, &earlier) == nil && versions.equal(earlier.Tools) {
+		earlier, ok := r.readRecord(c)
+		if ok && !r.fresh && !c.always && versions.equal(earlier.Tools) {
 			c.state, c.record = reused, earlier
 		}
 	}
@@ -62,14 +72,17 @@ func (r *runner) save(c *check) error {
 	if key, err := now.key(c.inputs); err != nil || key != c.key {
 		return fmt.Errorf("the inputs of %s changed during the run, so its result does not count", c)
 	}
-	text, err := json.Marshal(c.record)
+	if c.committed {
+		c.record.Tools = nil
+	}
+	text, err := json.MarshalIndent(c.record, "", "\t")
 	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(r.recordPath(c)), 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(r.recordPath(c), text, 0o644)
+	return os.WriteFile(r.recordPath(c), append(text, '\n'), 0o644)
 }
 
 // toolVersions holds what some shell commands print.

@@ -138,7 +138,7 @@ func (r *runner) runCheck(ctx context.Context, c *check) {
 		return
 	}
 	tests := slices.Compact(slices.Sorted(slices.Values(r.lines(c, "tests"))))
-	c.record = record{Commit: r.tree.commit, Took: time.Since(began), CPU: cpu, Tools: versions, Tests: tests}
+	c.record = record{Key: c.key, Commit: r.tree.commit, Took: time.Since(began), CPU: cpu, Tools: versions, Tests: tests}
 	if err == nil {
 		err = r.save(c)
 	}

@@ -74,6 +74,9 @@ func (r *runner) verdict(checks []*check, all bool) error {
 	}
 	fmt.Fprintln(r.out)
 	printChecks(r.out, checks)
+	if _, err := r.reportStale(r.out); err != nil {
+		return err
+	}
 	fmt.Fprintln(r.out, strings.Join(problems, "\n"))
 	fmt.Fprintf(r.out, "Verdict of %s for %s: %s after %s (%d passed, %d reused, %d failed, %d not run)\n",
 		strings.Join(append(command, r.names...), " "), r.tree.commit, word, clock(time.Since(r.began)),

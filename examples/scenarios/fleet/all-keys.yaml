@@ -1,4 +1,4 @@
-# Every key of a scenario for sheaf sim fleet, each with the value that holds where a file
+# Every key of a scenario for sheaf-lab sim fleet, each with the value that holds where a file
 # does not name it.
 days: 1
 seed: 1
