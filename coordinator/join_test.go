@@ -17,6 +17,8 @@ import (
 	"github.com/sheafgrid/sheaf/coordinator/members"
 	"github.com/sheafgrid/sheaf/coordinator/peers"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/lab/slow"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -28,6 +30,30 @@ func startFirst(t *testing.T) *running {
 	n := start(t, cfg)
 	n.members(t, "n1")
 	return n
+}
+
+// A check of all members, such as the one before BOINC is enabled, would pass for a cluster without any.
+func TestANewClusterShowsItselfWithItsFirstMember(t *testing.T) {
+	t.Parallel()
+	cfg := config(t, "n1")
+	cfg.Bootstrap = &members.Bootstrap{Anyone: true}
+	n := start(t, cfg)
+	defer n.stop(t)
+	for {
+		changed := n.Changed()
+		if w := ask(n.Coordinator, protocol.PathCluster, "127.0.0.1:1"); w.Code == http.StatusOK {
+			var shown protocol.ClusterView
+			if err := json.Unmarshal(w.Body.Bytes(), &shown); err != nil || len(shown.Members) != 1 {
+				t.Fatalf("the first answer is %s (%v)", w.Body, err)
+			}
+			return
+		}
+		select {
+		case <-changed:
+		case <-time.After(slow.Patience):
+			t.Fatal("the cluster never shows itself")
+		}
+	}
 }
 
 func invite(t *testing.T, n *running, life time.Duration) string {

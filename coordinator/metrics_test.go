@@ -50,7 +50,7 @@ func startNode(t *testing.T, dir string) *coordinator.Coordinator {
 	limit := time.After(30 * time.Second)
 	for made := false; !made || !c.Status().Serving; {
 		changed := c.Changed()
-		c.State(func(s *state.State) { made = !s.Cluster().ID.IsZero() })
+		c.State(func(s *state.State) { _, made = s.Members.Get(c.Info().Node) })
 		if made && c.Status().Serving {
 			break
 		}

@@ -111,7 +111,7 @@ func startBucketNode(t *testing.T, server *s3test.Server, dir string, ahead time
 	}
 	for {
 		made := false
-		n.State(func(s *state.State) { made = !s.Cluster().ID.IsZero() })
+		n.State(func(s *state.State) { _, made = s.Members.Get(n.Info().Node) })
 		if made && n.Status().Serving {
 			return n
 		}

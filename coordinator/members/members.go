@@ -98,6 +98,7 @@ type Members struct {
 	strangers strangers
 	changes   changes       // what the leader does about its members
 	admitting chan struct{} // holds one while a node is being admitted here
+	elected   chan struct{} // wakes seekAdmission when this node can admit itself
 	admitted  chan struct{} // closed when the cluster has admitted this node
 	removed   atomic.Bool   // from the cluster: this node ends
 	notLost   atomic.Bool   // the member whose place this node wanted
@@ -111,7 +112,7 @@ type Members struct {
 func New(cfg Config) *Members {
 	m := &Members{
 		cfg: cfg, node: cfg.Node, log: cfg.Logger, instance: hex.EncodeToString(random(16)),
-		admitting: make(chan struct{}, 1), admitted: make(chan struct{}),
+		admitting: make(chan struct{}, 1), elected: make(chan struct{}, 1), admitted: make(chan struct{}),
 		changes: changes{of: map[task.NodeID]*change{}, wake: make(chan struct{}, 1)},
 	}
 	m.id, m.backup.dir = &m.cfg.Identity, cfg.Dir
@@ -140,6 +141,10 @@ func (m *Members) Run(ctx context.Context) error {
 
 // Lead goes on with changes of the members, and of the cluster's version, while this node leads.
 func (m *Members) Lead(ctx context.Context) error {
+	select {
+	case m.elected <- struct{}{}:
+	default:
+	}
 	return pace.Together(ctx, m.raiseVersion, m.changeMembers, m.yieldWhenFull)
 }
 

@@ -183,6 +183,13 @@ func (m *Members) created() (yes bool) {
 	return yes
 }
 
+// founded reports whether the cluster has recorded its first member. Before that, whatever holds for all members holds
+// trivially, so nobody must be shown the cluster.
+func (m *Members) founded() (yes bool) {
+	m.node.View(func(s *state.State) { s.Members.All(func(*state.Member) { yes = true }) })
+	return yes
+}
+
 // NotYet says why this node has nothing to show: it has just come up, and what is on its disk counts only once most
 // coordinators agree on it. Nil: it can show what it has.
 func (m *Members) NotYet() error {
@@ -190,7 +197,7 @@ func (m *Members) NotYet() error {
 		return err
 	}
 	s := m.node.Status()
-	if m.created() && (s.Serving || s.Leader != "" && s.Leader != s.Node && s.Commit > 0 && s.Commit <= s.Applied+readyLag) {
+	if m.founded() && (s.Serving || s.Leader != "" && s.Leader != s.Node && s.Commit > 0 && s.Commit <= s.Applied+readyLag) {
 		m.caughtUp.Store(true)
 		return nil
 	}

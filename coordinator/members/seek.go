@@ -100,8 +100,11 @@ func (m *Members) seekAdmission(ctx context.Context) error {
 				m.log.Debug("not admitted yet", "by", p.Node, "error", err)
 			}
 		}
-		if !pace.Sleep(ctx, 500*time.Millisecond) {
+		select {
+		case <-ctx.Done():
 			return nil
+		case <-m.elected:
+		case <-time.After(500 * time.Millisecond):
 		}
 	}
 }

@@ -61,7 +61,6 @@ func (c *checker) giveNotice(p *protocol.GiveNotice) (state.Command, error) {
 // replaceOperator accepts the request only if a coordinator's own key has signed it recently.
 func (c *checker) replaceOperator(p *protocol.ReplaceOperator) (state.Command, error) {
 	command, fingerprint := &state.ReplaceOperator{Request: c.q, Lost: p.Lost}, task.Sum(p.NodeKey)
-	hasMembers := false
 	c.Node.View(func(v *state.State) {
 		for _, o := range v.Cluster().AllOperators() {
 			if o.Name == p.Name || o.Key.String() == p.Name {
@@ -69,15 +68,12 @@ func (c *checker) replaceOperator(p *protocol.ReplaceOperator) (state.Command, e
 			}
 		}
 		v.Members.All(func(m *state.Member) {
-			hasMembers = true
 			if m.Key == fingerprint {
 				command.Node = m.Node
 			}
 		})
 	})
 	switch now := c.Node.Now(); {
-	case !hasMembers: // a new cluster answers a moment before it has recorded its first node
-		return nil, protocol.Refuse(protocol.CodeNoLeader, "the cluster is still starting")
 	case command.Node == "":
 		return nil, protocol.Refuse(protocol.CodeNotAllowed, "no coordinator in this cluster has that key; use the data directory of a current member")
 	case p.At < now-protocol.ReadWindow || p.At > now+protocol.ReadWindow || !p.Verify(c.Cluster, c.q.Key):
