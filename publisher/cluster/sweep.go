@@ -255,7 +255,7 @@ func (sw *sweep) take(ctx context.Context, j *SweepJob, from uint64, page protoc
 		case !decided:
 			*held = now
 			for k, row := range rows {
-				rows[k] = table.Row{Index: row.Index, Job: row.Job, Task: i, Call: row.Call, Spec: row.Spec, Identity: row.Identity, Parameters: row.Parameters}
+				rows[k] = table.Row{Index: row.Index, Job: row.Job, Task: i, Call: row.Call, Spec: row.Spec, Parameters: row.Parameters}
 			}
 		case held.Outcome == now.Outcome:
 			*held = now

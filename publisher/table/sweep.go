@@ -50,10 +50,7 @@ func Rows(job task.JobID, spec *task.JobSpec, blobs Blobs) (rows []Row, err erro
 			return nil, fmt.Errorf("parameters of job %s: %w", job, err)
 		}
 		for k, values := range calls {
-			rows = append(rows, Row{
-				Index: uint64(len(rows)), Job: job, Task: i, Call: uint32(k), Spec: spec,
-				Parameters: Parameters(spec, values), Identity: task.IdentityOf(names, values),
-			})
+			rows = append(rows, Row{Index: uint64(len(rows)), Job: job, Task: i, Call: uint32(k), Spec: spec, Parameters: Parameters(spec, values)})
 		}
 	}
 	return rows, nil

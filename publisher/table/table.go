@@ -44,7 +44,6 @@ type Row struct {
 	Task       uint64        // its place in that job
 	Call       uint32        // its place in that task
 	Spec       *task.JobSpec // of that job, set by Rows
-	Identity   task.Digest   // of its parameters, if it has any (task.JobSpec.Identity); set by Rows
 	Parameters Fields
 
 	State   State
