@@ -117,5 +117,5 @@ func (p Progress) ReadRows(t table.Table, reader table.Reader) ([]table.Row, err
 	for k := range rows {
 		rows[k].Job, rows[k].Spec, rows[k].Task, rows[k].Call = p.job.ID, spec, p.Index, uint32(k)
 	}
-	return rows, p.Result.readTask(rows, reader)
+	return rows, p.Result.ReadTask(rows, reader)
 }

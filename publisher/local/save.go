@@ -72,21 +72,16 @@ func (j *Job) rows(ctx context.Context, reader table.Reader) ([]table.Row, error
 	rows, err := table.Rows(j.ID, &j.Spec, j.Files.Blobs(ctx))
 	for i, r := range j.snapshot().results[0] {
 		if err == nil && r != nil {
-			err = cmp.Or(ctx.Err(), r.readTask(table.OfTask(rows, uint64(i)), reader))
+			err = cmp.Or(ctx.Err(), r.ReadTask(table.OfTask(rows, uint64(i)), reader))
 		}
 	}
 	return rows, err
 }
 
-func (r *Result) readTask(rows []table.Row, reader table.Reader) error {
-	return reader.ReadTask(rows, table.Result{Exit: r.Exit, Why: r.Why}, r.Outputs, r.open)
-}
-
-func (r *Result) open(k int) (io.Reader, error) { return r.output(k), nil }
-
-// ReadRow puts the result into its task's row.
-func (r *Result) ReadRow(row *table.Row, reader table.Reader) error {
-	return reader.ReadOutputs(row, table.Result{Exit: r.Exit, Why: r.Why}, r.Outputs, r.open)
+// ReadTask puts the result into its task's rows.
+func (r *Result) ReadTask(rows []table.Row, reader table.Reader) error {
+	open := func(k int) (io.Reader, error) { return r.output(k), nil }
+	return reader.ReadTask(rows, table.Result{Exit: r.Exit, Why: r.Why}, r.Outputs, open)
 }
 
 // source answers a fetch. A job that is computed once has neither errata nor lots.

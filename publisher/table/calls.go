@@ -25,24 +25,18 @@ func OfTask(rows []Row, i uint64) []Row {
 	return rows[i*size : min((i+1)*size, uint64(len(rows)))]
 }
 
-// ReadTask is like ReadOutputs, for all the rows that OfTask returns.
-func (r Reader) ReadTask(rows []Row, result Result, files task.OutputList, open func(file int) (io.Reader, error)) error {
-	if !rows[0].Spec.Packed() {
-		return r.ReadOutputs(&rows[0], result, files, open)
+func (r Reader) readCalls(rows []Row, result Result) error {
+	stdout, err := io.ReadAll(cmp.Or(result.Stdout, io.MultiReader()))
+	stderr, err2 := io.ReadAll(cmp.Or(result.Stderr, io.MultiReader()))
+	if err := cmp.Or(err, err2); err != nil {
+		return err
 	}
-	return withStreams(result, files, open, func(result Result) error {
-		stdout, err := io.ReadAll(cmp.Or(result.Stdout, io.MultiReader()))
-		stderr, err2 := io.ReadAll(cmp.Or(result.Stderr, io.MultiReader()))
-		if err := cmp.Or(err, err2); err != nil {
-			return err
-		}
-		calls, complete := splitCalls(result, stdout, stderr, rows)
-		for k := range rows {
-			_ = r.Read(&rows[k], calls[k]) // from memory
-			rows[k].Lost = !complete
-		}
-		return nil
-	})
+	calls, complete := splitCalls(result, stdout, stderr, rows)
+	for k := range rows {
+		_ = r.Read(&rows[k], calls[k]) // from memory
+		rows[k].Lost = !complete
+	}
+	return nil
 }
 
 // splitCalls returns the result of each call of a packed task. If the task ended early, no call has a result: any of

@@ -78,14 +78,10 @@ func (r Reader) Read(row *Row, result Result) error {
 	return nil
 }
 
-// ReadOutputs is Read for a result whose streams are among a task's output files. It calls open with the index of each
-// file that the row needs, reads that file to its end, and closes it if it is an io.Closer. After an error, the row is
-// unchanged.
-func (r Reader) ReadOutputs(row *Row, result Result, files task.OutputList, open func(file int) (io.Reader, error)) error {
-	return withStreams(result, files, open, func(result Result) error { return r.Read(row, result) })
-}
-
-func withStreams(result Result, files task.OutputList, open func(file int) (io.Reader, error), read func(Result) error) (err error) {
+// ReadTask is Read for all the rows that OfTask returns, and a result whose streams are among the task's output files. It
+// calls open with the index of each file that the rows need, reads that file to its end, and closes it if it is an
+// io.Closer. After an error, the rows are unchanged.
+func (r Reader) ReadTask(rows []Row, result Result, files task.OutputList, open func(file int) (io.Reader, error)) (err error) {
 	for k, f := range files {
 		stream := &result.Stdout
 		if f.Name == task.OutputStderr && result.Exit != 0 {
@@ -100,7 +96,10 @@ func withStreams(result Result, files task.OutputList, open func(file int) (io.R
 			defer closer.Close()
 		}
 	}
-	return read(result)
+	if rows[0].Spec.Packed() {
+		return r.readCalls(rows, result)
+	}
+	return r.Read(&rows[0], result)
 }
 
 func (r Reader) parse(row *Row, text string) {

@@ -275,8 +275,8 @@ func (r *localRun) tell(job *local.Job) {
 			missing.Results = missing.Unmatched(result.Outputs)
 			logs = logs || result.Unchecked != nil
 			r.files = r.files || r.Out == "" && slices.ContainsFunc(result.Outputs, isFile)
-			var row table.Row
-			if result.Exit == 0 || r.failed || job.Spec.Packed() || result.ReadRow(&row, r.Reader) != nil {
+			rows := []table.Row{{Spec: &job.Spec}}
+			if result.Exit == 0 || r.failed || job.Spec.Packed() || result.ReadTask(rows, r.Reader) != nil {
 				continue
 			}
 			name := fmt.Sprintf("Task %d", i)
@@ -284,7 +284,7 @@ func (r *localRun) tell(job *local.Job) {
 				name += " of " + terminal.LevelName(uint8(level))
 			}
 			r.failed = true
-			r.explain(name, r.steps[0], &job.Spec, uint8(level), &row, result.Log())
+			r.explain(name, r.steps[0], &job.Spec, uint8(level), &rows[0], result.Log())
 		}
 	}
 	r.failed = r.failed || r.tasks.Count(table.Failed) > 0
