@@ -149,7 +149,7 @@ func (pl *planner) readCells(ctx context.Context) error {
 	room := rowRoom(shared, pl.setup(nil, nil, "", shared > pl.inputRoom()), pl.Proof != nil)
 	pl.Split.Table = &TableFile{File: t.File}
 	if pl.Split.Table.read, pl.cells, err = r.read(ctx, &t.read, pl.columns, room); err != nil && ctx.Err() == nil {
-		err = pl.fail("split.table", "%s: %w", clip(t.File), err)
+		err = pl.Fail("split.table", "%s: %w", clip(t.File), err)
 	}
 	return err
 }

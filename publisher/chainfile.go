@@ -188,17 +188,17 @@ func (s *sorter) follow(f *JobFile, l AfterFile) error {
 	case len(paths) > 1:
 		return namesakes(paths)
 	case name != l.Job:
-		return f.fail(l.key, "the job file is called %s, so write %s instead of %s", filepath.Base(path), name, l.Job)
+		return f.Fail(l.key, "the job file is called %s, so write %s instead of %s", filepath.Base(path), name, l.Job)
 	case name != l.Name:
-		return f.fail(l.key, "a job file in the same directory cannot be given an alias; write after: %s, and read its results from /in/%s/%s", name, task.ResultsDir, name)
+		return f.Fail(l.key, "a job file in the same directory cannot be given an alias; write after: %s, and read its results from /in/%s/%s", name, task.ResultsDir, name)
 	case at == len(s.waiting)-1:
-		return f.fail(l.key, "%s depends on itself, so it can never start. To continue from its own result, use rounds; to refer to an earlier job with this name, use that job's ID", name)
+		return f.Fail(l.key, "%s depends on itself, so it can never start. To continue from its own result, use rounds; to refer to an earlier job with this name, use that job's ID", name)
 	case at >= 0:
 		circle := stepName(f.Path) + " comes after " + name
 		for _, next := range s.waiting[at+1:] {
 			circle += ", which comes after " + stepName(next)
 		}
-		return f.fail(l.key, "the chain has a dependency cycle: %s. Remove one of these `after` entries; to repeat a job, use rounds", circle)
+		return f.Fail(l.key, "the chain has a dependency cycle: %s. Remove one of these `after` entries; to repeat a job, use rounds", circle)
 	}
 	return s.visit(path)
 }
@@ -220,7 +220,7 @@ func (s *sorter) add(f *JobFile) error {
 	}
 	if f.Project != "" {
 		if s.project = cmp.Or(s.project, f); f.Project != s.project.Project {
-			return f.fail("project", "set to %s here but to %s in %s; a chain belongs to one project, so set it in only one file, or use the same value in all of them", f.Project, s.project.Project, s.project.Path)
+			return f.Fail("project", "set to %s here but to %s in %s; a chain belongs to one project, so set it in only one file, or use the same value in all of them", f.Project, s.project.Project, s.project.Path)
 		}
 		s.chain.Project = f.Project
 	}

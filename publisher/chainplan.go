@@ -117,13 +117,13 @@ func (c *ChainFile) links(f *JobFile, find FindJob) (links []task.Link, err erro
 		if !slices.Contains(c.folder, l.Job) {
 			if link.Job, err = find(l.Job); err != nil {
 				if _, notID := task.ParseJobID(l.Job); notID == nil {
-					return nil, f.fail(l.key, "%w", err)
+					return nil, f.Fail(l.key, "%w", err)
 				}
 				missing := fmt.Sprintf("there is no %s.yaml beside this file", l.Job)
 				if near := yamlfile.Nearest(strings.ToLower(l.Job), c.folder); near != "" && near != stepName(f.Path) {
 					missing += fmt.Sprintf(" (did you mean %s?)", near)
 				}
-				return nil, f.fail(l.key, "%s, and %w", missing, err)
+				return nil, f.Fail(l.key, "%s, and %w", missing, err)
 			}
 		}
 		links = append(links, link)

@@ -55,7 +55,7 @@ func (c CommandLine) JobFile(ctx context.Context, dir string) (*JobFile, error) 
 	if software.IsRequests(c.Program) {
 		c.Split = cmp.Or(c.Split, c.Program)
 	}
-	described := software.Job{Reporter: reporter{f}, Dir: dir, Packages: c.Packages, Python: c.Python, Memo: software.Memo{}}
+	described := software.Job{Reporter: f, Dir: dir, Packages: c.Packages, Python: c.Python, Memo: software.Memo{}}
 	described.Main = software.Program{Name: cmp.Or(c.Program, f.findModule(c.Module)), Module: c.Module}
 	if c.Module == "" {
 		c.Module = scriptsOf(&described).Module(ctx)
@@ -108,7 +108,7 @@ func (c CommandLine) JobFile(ctx context.Context, dir string) (*JobFile, error) 
 		f.Command, f.Args = f.Args, nil
 	}
 	for _, doubt := range slices.Concat(notes, more, params.Doubts(words)) {
-		reporter{f}.Doubt("%s", doubt)
+		f.Doubt("%s", doubt)
 	}
 	clear(f.lines)
 	for i := range mistakes {

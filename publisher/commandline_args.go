@@ -39,7 +39,7 @@ func (c CommandLine) placeParameters(f *JobFile, script software.Parser) error {
 	}
 	for i, name := range kept {
 		if name != all[i] && !script.Authoritative() {
-			reporter{f}.Doubt("%s is not passed by position, because {%[1]s} is used elsewhere, so %s takes its place; to pass both, write: -- %s; otherwise, put %[1]s last", all[i], name, software.Placeholders(all))
+			f.Doubt("%s is not passed by position, because {%[1]s} is used elsewhere, so %s takes its place; to pass both, write: -- %s; otherwise, put %[1]s last", all[i], name, software.Placeholders(all))
 			break
 		}
 	}
@@ -106,6 +106,6 @@ func (c CommandLine) checkHeader(f *JobFile, script software.Parser) {
 	used := script.Mentions(name) || usesParameter(slices.Concat(c.Args, c.Flags, c.Env), name)
 	isWord := func(value string) bool { return !strings.ContainsFunc(value, unicode.IsDigit) }
 	if !used && slices.ContainsFunc(t.firstValues(), isWord) {
-		reporter{f}.Doubt("the first row of %s is read as the column name %s, so it gets no task; if it is a value, add a header above it", c.Table, name)
+		f.Doubt("the first row of %s is read as the column name %s, so it gets no task; if it is a value, add a header above it", c.Table, name)
 	}
 }

@@ -196,8 +196,8 @@ func (f *JobFile) unless(mistakes []Mistake) (*JobFile, error) {
 
 func (f *JobFile) local(name string) string { return software.Local(f.Dir, name) }
 
-// fileError says of a file that cannot be read where it was looked for.
-func (f *JobFile) fileError(key, name string, err error) error {
+// Unreadable says of a file that cannot be read where it was looked for.
+func (f *JobFile) Unreadable(key, name string, err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
@@ -209,7 +209,7 @@ func (f *JobFile) fileError(key, name string, err error) error {
 		} else if f.Path == commandLine {
 			remedy = "check the path, or run sheaf from the directory that it is relative to"
 		}
-		return f.fail(key, "cannot find %s; %s (%w)", path, remedy, fs.ErrNotExist)
+		return f.Fail(key, "cannot find %s; %s (%w)", path, remedy, fs.ErrNotExist)
 	}
-	return f.fail(key, "%q (%s) cannot be used: %w", clip(name), path, err)
+	return f.Fail(key, "%q (%s) cannot be used: %w", clip(name), path, err)
 }

@@ -83,7 +83,7 @@ func (f *JobFile) missing() (m []Mistake) {
 	f.eachFile(func(key, name string) {
 		var wrong *JobFileError
 		_, err := os.Stat(f.local(name))
-		if !reported[name] && errors.Is(err, fs.ErrNotExist) && errors.As(f.fileError(key, name, err), &wrong) {
+		if !reported[name] && errors.Is(err, fs.ErrNotExist) && errors.As(f.Unreadable(key, name, err), &wrong) {
 			m, reported[name] = append(m, wrong.Mistakes...), true
 		}
 	})
@@ -146,10 +146,10 @@ func (f *JobFile) written(key string) string {
 	return cmp.Or(f.inputKeys[key], key)
 }
 
-// fail is an error about one key of the file. A %w in the format makes errors.Is find what is behind it.
-func (f *JobFile) fail(key, format string, args ...any) error {
+// Fail is an error about one key of the file. A %w in the format makes errors.Is find what is behind it.
+func (f *JobFile) Fail(key, format string, args ...any) error {
 	err := fmt.Errorf(format, args...)
-	return reporter{f}.Reject(key, err, f.written(key)+": "+err.Error())
+	return f.Reject(key, err, f.written(key)+": "+err.Error())
 }
 
 // inputColumns takes the entries that name a column out of the list of inputs.

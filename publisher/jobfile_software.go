@@ -11,7 +11,7 @@ import (
 // job describes the job to the add-ons.
 func (f *JobFile) job() *software.Job {
 	j := &software.Job{
-		Reporter: reporter{f}, Path: f.Path, Dir: f.Dir, Gather: f.Gather, Invocation: f.invocation,
+		Reporter: f, Path: f.Path, Dir: f.Dir, Gather: f.Gather, Invocation: f.invocation,
 		Main: software.Program{Key: "program", Name: f.Program, Module: f.Module, Command: f.Command, Args: f.Args, Inputs: f.Inputs},
 		Env:  f.Env, Mkdir: f.Mkdir, NoDirs: f.noDirs, Grid: f.Split.Grid, Values: f.values(), Tasks: f.taskWords, Calls: f.ChunkSize != 0,
 		SplitInputs: slices.DeleteFunc(f.splitPaths(), func(path string) bool { return path == "" }), InheritsInputs: f.InheritsInputs, OtherInputs: f.OtherInputs,
@@ -42,27 +42,19 @@ func (pl *planner) job() *software.Job {
 	return j
 }
 
-// reporter implements software.Reporter, without adding to the exported methods of JobFile.
-type reporter struct{ file *JobFile }
+// Has implements software.Reporter.
+func (f *JobFile) Has(key string) bool { return f.line(key) > 0 }
 
-func (r reporter) Has(key string) bool { return r.file.line(key) > 0 }
-
-func (r reporter) Doubt(format string, args ...any) {
-	r.file.doubts = append(r.file.doubts, yamlfile.Mistake{Text: fmt.Sprintf(format, args...)})
+// Doubt implements software.Reporter.
+func (f *JobFile) Doubt(format string, args ...any) {
+	f.doubts = append(f.doubts, yamlfile.Mistake{Text: fmt.Sprintf(format, args...)})
 }
 
-func (r reporter) Fail(key, format string, args ...any) error {
-	return r.file.fail(key, format, args...)
-}
-
-func (r reporter) Unreadable(key, name string, err error) error {
-	return r.file.fileError(key, name, err)
-}
-
-func (r reporter) Reject(key string, cause error, texts ...string) error {
-	wrong := &JobFileError{Path: r.file.Path}
+// Reject implements software.Reporter.
+func (f *JobFile) Reject(key string, cause error, texts ...string) error {
+	wrong := &JobFileError{Path: f.Path}
 	for _, text := range texts {
-		wrong.Mistakes = append(wrong.Mistakes, Mistake{Line: r.file.line(key), Text: text, err: cause})
+		wrong.Mistakes = append(wrong.Mistakes, Mistake{Line: f.line(key), Text: text, err: cause})
 	}
 	return wrong
 }

@@ -183,7 +183,7 @@ func (r *yamlReader) table(n *yaml.Node, f *JobFile) *TableFile {
 		return nil
 	}
 	read, err := readTable(f.local(name))
-	if wrong := (*JobFileError)(nil); err != nil && errors.As(f.fileError("split.table", name, err), &wrong) {
+	if wrong := (*JobFileError)(nil); err != nil && errors.As(f.Unreadable("split.table", name, err), &wrong) {
 		r.Fail(n, "%s", wrong.Mistakes[0].Text)
 		return nil
 	}

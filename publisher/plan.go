@@ -246,7 +246,7 @@ func (pl *planner) planPrograms(ctx context.Context, p *Plan, runtime shipped) (
 	default:
 		spec.Reduce.Program, spec.Reduce.Meter, err = add("reduce.program", x.Program, x.App, x.Limits)
 		if task.PlatformOf(spec.Reduce.Meter).Native() { // it would need an image, and a job can have only one
-			return pl.fail("reduce.program", "a static executable can reduce only the results of another one for the same architecture; "+
+			return pl.Fail("reduce.program", "a static executable can reduce only the results of another one for the same architecture; "+
 				"build it for WebAssembly with sheaf cc, or put it into the job's image and run it with reduce.command")
 		}
 	}
@@ -266,7 +266,7 @@ func (pl *planner) planNumeric(p *Plan) error {
 	c, to := pl.Compare, p.Spec.Compare
 	built, err := buildProgram(numeric.Program(), wasm.ProgramRules(uint32(c.Limits.Memory/task.WasmPage)))
 	if err != nil {
-		return pl.fail("compare.limits.memory", "the numeric comparison program cannot run with this limit: %w", err)
+		return pl.Fail("compare.limits.memory", "the numeric comparison program cannot run with this limit: %w", err)
 	}
 	blob := memoryBlob("numeric comparison program", "", built.Module)
 	to.Program, to.Meter = blob.Digest, built.Meter
@@ -279,7 +279,7 @@ func (pl *planner) planNumeric(p *Plan) error {
 func (pl *planner) program(key, name string, limits task.Limits, runtime shipped) (shipped, error) {
 	if software.IsScript(name) {
 		if need := uint64(runtime.Info.Memory.Min) * task.WasmPage; need > limits.Memory {
-			return shipped{}, pl.fail(key, "the script %w: Python needs %s of memory to start, but the limit is %s; raise limits.memory",
+			return shipped{}, pl.Fail(key, "the script %w: Python needs %s of memory to start, but the limit is %s; raise limits.memory",
 				ErrProgram, quantity.BytesText(int64(need)), quantity.BytesText(int64(limits.Memory)))
 		}
 		return shipped{runtime.Under(pl.Contract), runtime.blob}, nil
@@ -291,9 +291,9 @@ func (pl *planner) program(key, name string, limits task.Limits, runtime shipped
 	}, "program", path, limits.Memory)
 	switch {
 	case errors.Is(err, ErrProgram):
-		return shipped{}, pl.fail(key, "%q %w", clip(name), err)
+		return shipped{}, pl.Fail(key, "%q %w", clip(name), err)
 	case err != nil:
-		return shipped{}, pl.fileError(key, name, err)
+		return shipped{}, pl.Unreadable(key, name, err)
 	}
 	p.blob.Public = pl.stockEngine && name == pl.models.Engine
 	return shipped{p.Under(pl.Contract), p.blob}, nil
@@ -320,7 +320,7 @@ func (pl *planner) openLines() (*list, error) {
 	l := &pl.Split.Lines
 	text, err := openList(l.File, pl.local(l.File), l.PerTask, l.Header, false)
 	if err != nil {
-		return nil, pl.fileError("split.lines.file", l.File, err)
+		return nil, pl.Unreadable("split.lines.file", l.File, err)
 	}
 	return text, nil
 }
@@ -341,17 +341,17 @@ func (pl *planner) inputSize(key string, files []InputFile, taken string, onDisk
 	for i, in := range files {
 		at, name := fmt.Sprintf("%s[%d]", key, i), task.FoldName(in.Path)
 		if names[name] {
-			return 0, pl.fail(at, "the path %q differs from another input's only in case or Unicode normalization; give one of them a different path", clip(in.Path))
+			return 0, pl.Fail(at, "the path %q differs from another input's only in case or Unicode normalization; give one of them a different path", clip(in.Path))
 		}
 		names[name] = true
 		file, local, err := openLocal(pl.local(in.File))
 		if err != nil {
-			return 0, pl.fileError(at, in.File, err)
+			return 0, pl.Unreadable(at, in.File, err)
 		}
 		_ = file.Close() // it was not even read
 		all += local.size
 		if all > pl.inputRoom() && !onDisk {
-			return 0, pl.fail(at, "with %q, the inputs total %s, because volunteers hold them in memory; use smaller files, or split.lines",
+			return 0, pl.Fail(at, "with %q, the inputs total %s, because volunteers hold them in memory; use smaller files, or split.lines",
 				clip(in.File), quantity.Excess(all, pl.inputRoom()))
 		}
 	}
@@ -370,7 +370,7 @@ func (pl *planner) planInputs(ctx context.Context, p *Plan, key string, files []
 			return fileBlob(ctx, "input "+in.File, pl.local(in.File), count)
 		}, "input", pl.local(in.File))
 		if err != nil {
-			return pl.fileError(fmt.Sprintf("%s[%d]", key, i), in.File, err)
+			return pl.Unreadable(fmt.Sprintf("%s[%d]", key, i), in.File, err)
 		}
 		file.Public = slices.Contains(pl.models.Public, file.Digest.String())
 		*to = append(*to, p.input(in.Path, file))
@@ -401,7 +401,7 @@ func (pl *planner) planLines(ctx context.Context, p *Plan, text *list, count cou
 	l := pl.Split.Lines
 	x, blobs, notes, err := text.blobs(ctx, count)
 	if err != nil {
-		return pl.fileError("split.lines.file", l.File, err)
+		return pl.Unreadable("split.lines.file", l.File, err)
 	}
 	p.Blobs = append(p.Blobs, blobs[1:]...) // pages differ from one another: each names its offsets
 	p.add(blobs[0])

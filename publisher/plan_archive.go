@@ -63,7 +63,7 @@ func (pl *planner) planTaskInputs(ctx context.Context, p *Plan, count counter) (
 	case err != nil:
 		return "", err
 	case a.Size > room:
-		return "", pl.fail("inputs", "together with their names, the files take %s; leave some out", quantity.Excess(pl.inputRoom()-room+a.Size, pl.inputRoom()))
+		return "", pl.Fail("inputs", "together with their names, the files take %s; leave some out", quantity.Excess(pl.inputRoom()-room+a.Size, pl.inputRoom()))
 	}
 	p.Spec.Inputs = append(p.Spec.Inputs, p.input(archivePath, a))
 	return archivePath, nil
@@ -83,7 +83,7 @@ func (pl *planner) checkPackedPaths(packed []InputFile, listed []task.Input) err
 	}
 	for _, in := range packed {
 		if err := task.CheckPath(in.Path); err != nil {
-			return pl.fail("inputs", "%w", err)
+			return pl.Fail("inputs", "%w", err)
 		}
 		paths = append(paths, in.Path)
 	}
@@ -94,7 +94,7 @@ func (pl *planner) checkPackedPaths(packed []InputFile, listed []task.Input) err
 	for _, name := range paths {
 		for at := name; at != path.Dir(at); at = path.Dir(at) {
 			if uses[at] > 1 || uses[at] == 1 && at != name {
-				return pl.fail("inputs", "/in/%s is used by another input or reserved for results; give %q another path", at, name)
+				return pl.Fail("inputs", "/in/%s is used by another input or reserved for results; give %q another path", at, name)
 			}
 		}
 	}
@@ -109,7 +109,7 @@ func (pl *planner) archive(ctx context.Context, inputs []InputFile, keep int64, 
 	for _, in := range slices.SortedFunc(slices.Values(inputs), byPath) {
 		file, local, err := openLocal(pl.local(in.File))
 		if err != nil {
-			return hashed{}, pl.fileError("inputs", in.File, err)
+			return hashed{}, pl.Unreadable("inputs", in.File, err)
 		}
 		_ = file.Close() // it was not read
 		size += local.size

@@ -132,7 +132,7 @@ func (t *splitTest[T]) untested(reason string) error {
 	if t.whole.guessed {
 		remedy += ", and say how many lines its header has, with " + t.headerOption()
 	}
-	return t.fail("split", "the split of %s cannot be tested, because %s.\nIf the result for each %s does not depend on the others, %s",
+	return t.Fail("split", "the split of %s cannot be tested, because %s.\nIf the result for each %s does not depend on the others, %s",
 		t.whole.name, reason, t.whole.unit, remedy)
 }
 
@@ -140,7 +140,7 @@ func (t *splitTest[T]) untested(reason string) error {
 func (t *splitTest[T]) inconclusive(reason string) error {
 	text := fmt.Sprintf("the split of %s cannot be tested, because %s", t.whole.name, reason)
 	if t.whole.guessed && t.try != nil {
-		return t.fail("split", "%s; say how many lines its header has, with %s", text, t.headerOption())
+		return t.Fail("split", "%s; say how many lines its header has, with %s", text, t.headerOption())
 	}
 	t.job.Warnings = append(t.job.Warnings, text+"; make sure that each item's result does not depend on other items")
 	return nil
@@ -272,7 +272,7 @@ func (t *splitTest[T]) checkFormats(parts []Trial, whole Trial) error {
 		t.job.Warnings = slices.Compact(append(t.job.Warnings, warning)) // a second sample may show it again
 		return nil
 	}
-	return t.fail("split", "the parts of %s would not give the result of the whole, because %v.\nTo fix this:\n"+
+	return t.Fail("split", "the parts of %s would not give the result of the whole, because %v.\nTo fix this:\n"+
 		"  * Write a file that can be joined, and convert it after gathering. Or write one file for each item.\n"+otherRemedies, t.whole.name, err)
 }
 
@@ -287,7 +287,7 @@ func (t *splitTest[T]) mismatch(d *join.Difference, items int, scope string) err
 	if t.isSpread {
 		sample = "a sample of " + terminal.Plural(items, t.whole.unit)
 	}
-	return t.fail("split", "the parts of %s would not give the result of the whole. With %s, %s\nTo fix this:%s\n"+
+	return t.Fail("split", "the parts of %s would not give the result of the whole. With %s, %s\nTo fix this:%s\n"+
 		"  * Sort, count, number and deduplicate after gathering, not in the program. Seed random numbers for each item.\n"+otherRemedies,
 		t.whole.name, fmt.Sprintf(scope, sample), d.Text, t.remedies())
 }

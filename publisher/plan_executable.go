@@ -17,7 +17,7 @@ func (pl *planner) planProgram(ctx context.Context, p *Plan, runtime shipped) er
 	case main.Platform().Native():
 		return pl.planExecutable(ctx, p, main, runtime)
 	case pl.ImageVersion != 0 && !software.IsScript(pl.Program): // a script gets an environment only if it needs one
-		return pl.fail("image_version", "this key applies only to images, environments and native programs; remove it")
+		return pl.Fail("image_version", "this key applies only to images, environments and native programs; remove it")
 	}
 	pl.addVersion(p, pl.App, main.blob, main.Meter)
 	return nil

@@ -143,7 +143,7 @@ func (pl *planner) failure(ctx context.Context, p *Plan, t Trial, n uint64) erro
 		"If it works on the whole input, check how that is divided:"+pl.remedies(),
 	)
 	text := strings.TrimSpace(strings.TrimSpace(t.Diagnostic) + "\n" + advice)
-	return pl.fail("split", "the program failed on %s of %s (%s):\n%s", terminal.Plural(n, pl.whole.unit), pl.whole.name, t.Exit, text)
+	return pl.Fail("split", "the program failed on %s of %s (%s):\n%s", terminal.Plural(n, pl.whole.unit), pl.whole.name, t.Exit, text)
 }
 
 // trySample runs a task with n items.

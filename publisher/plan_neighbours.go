@@ -56,7 +56,7 @@ func (t *splitTest[T]) compareOrders(ctx context.Context, items []T, ordered joi
 	if err != nil || join.CompareUnordered(ordered, again.files(printed)) != nil { // the difference is random
 		return err
 	}
-	return t.fail("split", "the parts of %s would not give the result of the whole, because the result for one %s depends on those before it. "+
+	return t.Fail("split", "the parts of %s would not give the result of the whole, because the result for one %s depends on those before it. "+
 		"With %s in another order, %s\nFill gaps and drop repeats before you split the file, or after gathering.",
 		t.whole.name, t.whole.unit, terminal.Plural(len(items), t.whole.unit), d.Text)
 }

@@ -97,7 +97,7 @@ func (pl *planner) planParts(ctx context.Context, p *Plan, requests *list) error
 	r := records{path: pl.Split.Lines.Path}
 	s, err := r.sample(r.divide(pl.body(ctx, requests)))
 	if err != nil {
-		return pl.fileError("split", pl.whole.name, err)
+		return pl.Unreadable("split", pl.whole.name, err)
 	}
 	if err := s.choosePart(ctx, pl, p, math.MaxInt32); err != nil {
 		return err
@@ -158,7 +158,7 @@ const maxPart = 256 << 20
 func (pl *planner) planFiles(ctx context.Context, p *Plan) error {
 	files := pl.whole.files
 	if p.Spec.Setup.OrZero().Archive != "" {
-		return pl.fail("split", "a job that splits a directory can have only %d other input files; pack some into a zip file", task.MaxInputs)
+		return pl.Fail("split", "a job that splits a directory can have only %d other input files; pack some into a zip file", task.MaxInputs)
 	}
 	if err := pl.checkPackedPaths(nil, p.Spec.Inputs); err != nil {
 		return err
@@ -179,10 +179,10 @@ func (pl *planner) planFiles(ctx context.Context, p *Plan) error {
 	for _, in := range files {
 		info, err := os.Stat(pl.local(in.File))
 		if err != nil {
-			return pl.fileError("split", in.File, err)
+			return pl.Unreadable("split", in.File, err)
 		}
 		if info.Size() > room {
-			return pl.fail("split", "%s takes %s for a task; divide it into smaller files", clip(in.File), quantity.Excess(info.Size(), room))
+			return pl.Fail("split", "%s takes %s for a task; divide it into smaller files", clip(in.File), quantity.Excess(info.Size(), room))
 		}
 		s.add(info.Size(), room)
 	}
@@ -198,7 +198,7 @@ func (pl *planner) planFiles(ctx context.Context, p *Plan) error {
 		}
 		names := strings.Join(slices.Compact([]string{part[0].Path, part[len(part)-1].Path}), " to ")
 		if a.Size > room {
-			return pl.fail("split", "%s: the task's files take %s; lower chunksize, or use smaller files", names, quantity.Excess(a.Size, room))
+			return pl.Fail("split", "%s: the task's files take %s; lower chunksize, or use smaller files", names, quantity.Excess(a.Size, room))
 		}
 		parts = append(parts, partBlob{a.Blob, clip(names)})
 	}

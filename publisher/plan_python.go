@@ -55,7 +55,7 @@ func (pl *planner) loadRuntime(ctx context.Context) (runtime shipped, err error)
 		return ship("the Python runtime", path, p), err
 	}, "runtime", path)
 	if err != nil {
-		return runtime, pl.fail("runtime", "%s: %w", path, err)
+		return runtime, pl.Fail("runtime", "%s: %w", path, err)
 	}
 	runtime.blob.Public = pl.Runtime == ""
 	return runtime, nil
@@ -105,7 +105,7 @@ func (pl *planner) attach(ctx context.Context, p *Plan, program software.Program
 		named = len(listed)
 	}
 	if n := others + named; n > task.MaxInputs {
-		return pl.fail(program.Key, "the script and its modules are %d separate inputs, but the limit is %d; "+
+		return pl.Fail(program.Key, "the script and its modules are %d separate inputs, but the limit is %d; "+
 			"list a package's directory under `packages` (--package ./mylib), or the directory of loose modules under `inputs` (--input .)", n, task.MaxInputs)
 	}
 	for _, path := range slices.Sorted(maps.Keys(b.Files)) {

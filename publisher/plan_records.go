@@ -23,7 +23,7 @@ func (pl *planner) planRecords(ctx context.Context, p *Plan) error {
 	l := pl.Split.Lines
 	file, local, err := openLocal(pl.local(l.File))
 	if err != nil {
-		return pl.fileError("split", l.File, err)
+		return pl.Unreadable("split", l.File, err)
 	}
 	_ = file.Close() // it was not read
 	r := records{name: unzipped(l.File), path: l.Path, local: local, headerLines: int(l.Header)}
@@ -38,14 +38,14 @@ func (pl *planner) planRecords(ctx context.Context, p *Plan) error {
 		err = fmt.Errorf("%w: it is empty, so there is nothing to compute", indexing.ErrLines)
 	}
 	if err != nil {
-		return pl.fileError("split", l.File, err)
+		return pl.Unreadable("split", l.File, err)
 	}
 	byLines, most := !s.multiline && !r.zipped && !r.returns, uint64(task.MaxTableFiles)
 	if byLines {
 		most = task.MaxLineTasks
 	}
 	if size := pl.whole.perTask; size > 0 && divideUp(s.count, size) > most {
-		return pl.fail("chunksize", "%s can be split into at most %s tasks; use at least %d", l.File, quantity.Grouped(most), divideUp(s.count, most))
+		return pl.Fail("chunksize", "%s can be split into at most %s tasks; use at least %d", l.File, quantity.Grouped(most), divideUp(s.count, most))
 	}
 	pl.whole = clone(pl.whole)
 	pl.whole.header = r.header
@@ -59,13 +59,13 @@ func (pl *planner) planRecords(ctx context.Context, p *Plan) error {
 	if !byLines {
 		parts, err := r.parts(ctx, p.Spec.Part, s.count, count)
 		if err != nil {
-			return pl.fileError("split", l.File, err)
+			return pl.Unreadable("split", l.File, err)
 		}
 		return p.addParts(l.File, task.Column{Name: "records", Input: l.Path}, parts)
 	}
 	lines, err := openList(l.File, local.path, uint32(p.Spec.Part), uint32(bytes.Count(r.header, r.lineEnd())), true)
 	if err != nil {
-		return pl.fileError("split", l.File, err)
+		return pl.Unreadable("split", l.File, err)
 	}
 	defer lines.close()
 	return pl.planLines(ctx, p, lines, count)

@@ -77,7 +77,7 @@ func (pl *planner) tryRequests(ctx context.Context, p *Plan, lines *list, size i
 // loads the model.
 func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) error {
 	if err := pl.models.CheckRequests(pl.body(ctx, lines)); err != nil {
-		return pl.fileError("program", pl.whole.name, err)
+		return pl.Unreadable("program", pl.whole.name, err)
 	}
 	pl.tell("Loading the model")
 	loaded, said, err := pl.tryRequests(ctx, p, lines, checkedBytes)
@@ -92,13 +92,13 @@ func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) erro
 		return err
 	case loaded.Lost && loaded.Memory == 0: // the trial did not run, which says nothing about the model
 	case strings.HasPrefix(said, noGoodRequest):
-		return pl.fail("program", "%s: %s", clip(pl.whole.name), terminal.Printable(said))
+		return pl.Fail("program", "%s: %s", clip(pl.whole.name), terminal.Printable(said))
 	case loaded.Lost:
-		return pl.fail("models", "%s cannot be used:\n%s", clip(pl.Models[0]), cmp.Or(strings.TrimSpace(loaded.Diagnostic), "loading it exceeded one of the job's limits"))
+		return pl.Fail("models", "%s cannot be used:\n%s", clip(pl.Models[0]), cmp.Or(strings.TrimSpace(loaded.Diagnostic), "loading it exceeded one of the job's limits"))
 	case pl.limitIsDefault("limits", "memory") && pl.ChosenLimits.Memory == 0:
 		*limit = min(divideUp(loaded.Memory+batchMemory, memoryStep)*memoryStep, task.MaxMemory)
 	case *limit < loaded.Memory:
-		return pl.fail("limits.memory", "the model alone needs %s; raise the limit, or leave it to Sheaf", quantity.BytesText(loaded.Memory))
+		return pl.Fail("limits.memory", "the model alone needs %s; raise the limit, or leave it to Sheaf", quantity.BytesText(loaded.Memory))
 	}
 	return nil
 }

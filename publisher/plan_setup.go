@@ -25,7 +25,7 @@ func (pl *planner) planSetup(ctx context.Context, p *Plan, archive string, large
 	named := pl.setup(pl.Env, pl.Mkdir, archive, largeInputs)
 	for _, dir := range named.OrZero().Dirs {
 		if slices.Contains(inputs, dir) {
-			return pl.fail("mkdir", "%q is the path of an input file; rename one of them", dir)
+			return pl.Fail("mkdir", "%q is the path of an input file; rename one of them", dir)
 		}
 	}
 	if pl.readsResults() { // a local copy must not pass for the results of an earlier job

@@ -23,7 +23,7 @@ func LoadForRows(path string, columns []string) (*JobFile, error) {
 	}
 	for _, key := range []string{"rounds", "after", "reduce", "chunksize", "reuse", "collect", "gather"} {
 		if f.lines[key] > 0 {
-			return nil, f.fail(key, "this key does not apply to a stream, which hands each task's result to its function; remove it")
+			return nil, f.Fail(key, "this key does not apply to a stream, which hands each task's result to its function; remove it")
 		}
 	}
 	return f, nil
