@@ -270,8 +270,7 @@ func (pl *planner) planNumeric(p *Plan) error {
 	}
 	blob := memoryBlob("numeric comparison program", "", built.Module)
 	to.Program, to.Meter = blob.Digest, built.Meter
-	p.add(blob)
-	p.Versions = append(p.Versions, Version{App: c.App, Program: blob.Digest, Meter: built.Meter})
+	pl.addVersion(p, c.App, blob, built.Meter)
 	return nil
 }
 

@@ -140,12 +140,7 @@ func (j *journal) ReadAt(b []byte, at int64) (int, error) {
 	if n, err := j.file.ReadAt(b, at); !errors.Is(err, os.ErrClosed) {
 		return n, err
 	}
-	file, err := os.Open(j.file.Name())
-	if err != nil {
-		return 0, err
-	}
-	defer file.Close()
-	return file.ReadAt(b, at)
+	return ClosedFile(j.file.Name()).ReadAt(b, at)
 }
 
 // release closes the file and lets other runs append to it. It may be called again.
