@@ -20,11 +20,7 @@ type accessCommand struct {
 	operate.Flags
 }
 
-func (c *accessCommand) Run(a *app) error {
-	s, err := c.Operator(a)
-	if err != nil {
-		return err
-	}
+func (c *accessCommand) Run(a *app, s *session) (err error) {
 	v := protocol.AccessView{MembersOnly: s.Remote.Contact().View.MembersOnly, Unconfirmed: s.Remote.Contact().View.Unconfirmed}
 	switch c.Access {
 	case "confirm":
@@ -118,11 +114,7 @@ type withdrawCommand struct {
 	operate.Flags
 }
 
-func (c *withdrawCommand) Run(a *app) error {
-	s, err := c.Operator(a)
-	if err != nil {
-		return err
-	}
+func (c *withdrawCommand) Run(a *app, s *session) error {
 	code := protocol.InvitationIn(c.Who)
 	if code == "" {
 		return setApproved(a, s, c.Who, false)

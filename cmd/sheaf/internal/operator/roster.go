@@ -17,13 +17,9 @@ type accountsCommand struct {
 	operate.Flags
 }
 
-func (c *accountsCommand) Run(a *app) error {
-	s, err := c.Operator(a)
-	if err != nil {
-		return err
-	}
+func (c *accountsCommand) Run(a *app, s *session) error {
 	var rows [][]string
-	err = admin.EachPage(a.Context, s, protocol.PathAccounts+"?", func(page protocol.AccountsPage) uint32 {
+	err := admin.EachPage(a.Context, s, protocol.PathAccounts+"?", func(page protocol.AccountsPage) uint32 {
 		for _, v := range page.Accounts {
 			note := notes(map[string]bool{"BOINC": v.BOINC, "banned": v.Banned, "vouched": v.Vouched, "member": v.Approved})
 			if matches(c.Text, v.Name, v.Key.String(), note) {
@@ -46,13 +42,9 @@ type machinesCommand struct {
 	operate.Flags
 }
 
-func (c *machinesCommand) Run(a *app) error {
-	s, err := c.Operator(a)
-	if err != nil {
-		return err
-	}
+func (c *machinesCommand) Run(a *app, s *session) error {
 	var rows [][]string
-	err = s.EachMachine(a.Context, c.Retired, func(m protocol.MachineView) {
+	err := s.EachMachine(a.Context, c.Retired, func(m protocol.MachineView) {
 		system := m.OS + "/" + m.Arch
 		note := notes(map[string]bool{"banned": m.Banned, "outdated": m.Outdated, "referee": m.Referee != "", "retired": m.Retired})
 		if matches(c.Text, m.Name, m.Host.String(), m.Account, m.AccountKey.String(), system, m.Client, note) {
