@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	_ "embed"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -103,36 +102,24 @@ func (c *helpCommand) Run(a *app) error {
 }
 
 // meant returns a suggestion for a mistyped command line, or "".
-func meant(err error) string {
-	switch c := commandOf(err); {
+func meant(command *kong.Node, err error) string {
+	switch c := command.FullPath(); {
 	case c != "sheaf job run" && c != "sheaf job submit":
 	case strings.HasPrefix(err.Error(), "unknown flag"):
 		return "; put your program's own flags last, after --"
 	case strings.HasPrefix(err.Error(), "unexpected argument"):
 		return "; keep the program's arguments together, and for several inputs, repeat --input or name their directory"
 	}
-	var wrong *kong.ParseError
 	word, found := strings.CutPrefix(err.Error(), "unexpected argument ")
-	if !found || !errors.As(err, &wrong) || wrong.Context == nil || wrong.Context.Selected() == nil || wrong.Context.Selected().Parent == nil {
+	if !found || command.Parent == nil {
 		return ""
 	}
 	var names []string
-	for _, n := range wrong.Context.Selected().Parent.Children {
+	for _, n := range command.Parent.Children {
 		names = append(names, n.Name)
 	}
 	if name := yamlfile.Nearest(word, names); name != "" {
 		return fmt.Sprintf("; did you mean %q?", name)
 	}
 	return ""
-}
-
-// commandOf returns the part of a wrong command line that was a valid command.
-func commandOf(err error) string {
-	var wrong *kong.ParseError
-	if errors.As(err, &wrong) && wrong.Context != nil {
-		if node := wrong.Context.Selected(); node != nil {
-			return node.FullPath()
-		}
-	}
-	return "sheaf"
 }

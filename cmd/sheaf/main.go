@@ -193,7 +193,11 @@ func dispatch(ctx context.Context, args []string, stdin io.Reader, stdout, stder
 	if err != nil {
 		i := slices.Index(args, "--json") // the parser has set no flags
 		a.JSON = i >= 0 && !slices.Contains(args[:i], "--")
-		return cli.Report(a, terminal.Usagef("%w%s (see %s --help)", err, meant(err), commandOf(err)))
+		command := parser.Model.Node // or as much of the line as was valid
+		if wrong, ok := errors.AsType[*kong.ParseError](err); ok && wrong.Context != nil {
+			command = cmp.Or(wrong.Context.Selected(), command)
+		}
+		return cli.Report(a, terminal.Usagef("%w%s (see %s --help)", err, meant(command, err), command.FullPath()))
 	}
 	a.Rewrite = desktop.AimAt(clientMeant(parsed))
 	err = parsed.Run(a)
