@@ -68,25 +68,6 @@ func TestCallsInTenMinutes(t *testing.T) {
 	}
 }
 
-func TestStatusPredictsTheNextCall(t *testing.T) {
-	story(t, func(w *world) {
-		check := func(while string) {
-			synctest.Wait()
-			wait := time.Until(w.agent.Status().NextCall)
-			if early, due := w.callsIn(wait-time.Millisecond), w.callsIn(time.Millisecond); early != 0 || due != 1 {
-				t.Errorf("%s: a call was announced in %s; %d came earlier, and %d on time", while, wait, early, due)
-			}
-		}
-		w.startResting("15m", "15m")
-		time.Sleep(time.Minute)
-		check("busy")
-		w.changeRules(func(r *plan.Rules) { r.Paused = true })
-		check("paused")
-		w.changeRules(func(r *plan.Rules) { r.Paused = false })
-		check("resumed during a rest")
-	})
-}
-
 func TestRestEndsWithAResultOrAResume(t *testing.T) {
 	story(t, func(w *world) {
 		w.startResting("5m10s", "15m")

@@ -34,7 +34,6 @@ type Status struct {
 	Card       CardStatus
 	Counts     Counts // since the agent was opened
 	Members    []protocol.Member
-	NextCall   time.Time // when it calls a coordinator, where nothing happens before; zero: it is calling, or plans no call
 
 	// Totals come from the latest reply, and must not be modified. They are nil before the first reply.
 	Totals    *protocol.Totals
@@ -145,7 +144,9 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision) {
 	defer r.mu.Unlock()
 	s := &r.status
 	s.Enrolled, s.Rules, s.Revision, s.Reason, s.Barred = r.link.Enrolled, rules, revision, d.Reason, d.Barred
-	s.Tasks, s.Counts, s.Members, s.NextCall = tasks, r.counts, r.link.Members, d.NextCall
+	s.Tasks = tasks
+	s.Counts = r.counts
+	s.Members = r.link.Members
 	s.Failure, s.PassedBy, s.Doubted, s.Trouble = cmp.Or(r.remote.Failure(), r.link.failure), r.contact.Reason, r.lastFound != protocol.Found{}, ""
 	s.Totals, s.Profile = r.totals, r.profile
 	if time.Now().Before(r.trouble.until) {

@@ -26,32 +26,26 @@ func (p *planner) contact() {
 	if gap := p.mayHold(p.gap()); gap > 0 && want <= gap && p.takesWork() {
 		want, widest, low = gap, min(gap, widest), true
 	}
-	at, why := p.nextRoutineCall(want), because(CodeDue, "A check-in with a coordinator is due.")
-	earlier := func(t time.Time, reason Reason) {
-		t = latest(p.now, t)
-		if t.Before(at) {
-			at, why = t, reason
-		}
+	at := p.nextRoutineCall(want)
+	switch {
+	case c.NotAfter.IsZero(), low && reports > 0, low && want > 0 && !c.Unmet:
+		at = p.now
+	case reports > 0 && by.Before(at):
+		at = by
 	}
-	if c.NotAfter.IsZero() {
-		at, why = p.now, because(CodeDue, "This is the first check-in.")
-	}
-	if reports > 0 {
-		if low {
-			by = p.now
-		}
-		earlier(by, because(CodeReporting, "Results to report: %d.", reports))
-	}
-	if want > 0 && low && !c.Unmet {
-		earlier(p.now, because(CodeWanted, "Room for more tasks: %d.", want))
-	}
-	at = latest(at, c.NotBefore)
+	p.callAt(at, Action{Want: want, Widest: widest, Rest: p.rest(want)})
+}
+
+// callAt makes an exchange if its time has come and the coordinators allow it. Otherwise it waits for that.
+func (p *planner) callAt(at time.Time, call Action) {
+	at = latest(at, p.queue.Contact.NotBefore)
 	if at.After(p.now) {
-		p.out.NextCall = at
 		p.wake(at)
 		return
 	}
-	p.out.Actions = append(p.out.Actions, Action{Kind: Exchange, Want: want, Widest: widest, Rest: p.rest(want), Reason: why})
+	call.Kind = Exchange
+	call.Reason = because(CodeDue, "A check-in with a coordinator is due.")
+	p.out.Actions = append(p.out.Actions, call)
 }
 
 // reports is how many reports a call could carry, and when the first of them must be on its way.
@@ -332,13 +326,7 @@ func (p *planner) urgent() {
 			at = sooner(at, a.Deadline.Add(-urgentBefore))
 		}
 	}
-	if at.IsZero() {
-		return
+	if !at.IsZero() {
+		p.callAt(at, Action{})
 	}
-	at = latest(at, p.queue.Contact.NotBefore)
-	if at.After(p.now) {
-		p.wake(at)
-		return
-	}
-	p.out.Actions = append(p.out.Actions, Action{Kind: Exchange, Reason: because(CodeReporting, "A result's deadline is approaching.")})
 }

@@ -125,13 +125,12 @@ type Action struct {
 
 // Decision is what to do now, and why things are as they are.
 type Decision struct {
-	Actions  []Action  // in their order
-	Wake     time.Time // ask again by then; zero: only when something happens
-	NextCall time.Time // when a coordinator is called unless something happens first; zero: now, or no call is planned
-	Done     bool      // the owner wanted it to finish, and nothing is left to do
-	Free     bool      // tasks might run now, whether there are any or not
-	Barred   bool      // nothing may be transferred now, unless it is urgent
-	Demand   Demand    // for the machine's cores, where several clusters share them
+	Actions []Action  // in their order
+	Wake    time.Time // ask again by then; zero: only when something happens
+	Done    bool      // the owner wanted it to finish, and nothing is left to do
+	Free    bool      // tasks might run now, whether there are any or not
+	Barred  bool      // nothing may be transferred now, unless it is urgent
+	Demand  Demand    // for the machine's cores, where several clusters share them
 
 	Displaced bool // this is a partner whose tasks could run, if other clusters did not need the machine
 
@@ -186,7 +185,7 @@ const (
 	CodeUploading  Code = "uploading"   // its output is on its way
 	CodeReporting  Code = "reporting"   // its result waits to be acknowledged
 	CodeWanted     Code = "wanted"      // there is room for further tasks
-	CodeDue        Code = "due"         // a coordinator asked to be called
+	CodeDue        Code = "due"         // it is time to call a coordinator
 )
 
 // Reason says why something is as it is, or why something is done.
