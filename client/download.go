@@ -96,6 +96,10 @@ func (a *Agent) take(ctx context.Context, s span) (*cached, error) {
 	case triedShared:
 		a.sharedBytes.Add(f.size)
 	}
+	if s.length != remote.ToTheEnd && f.size != s.length {
+		_ = f.Close() // it was only read
+		return nil, fmt.Errorf("the file has %d bytes instead of %d, so it %w", f.size, s.length, errMismatch)
+	}
 	return f, nil
 }
 

@@ -81,6 +81,15 @@ func mustTake(t *testing.T, a *Agent, blob []byte, length int64) {
 	}
 }
 
+// A piece list may name any digest for a piece. That is the job's fault, and must not look like a failing disk.
+func TestContentOfAnotherLengthIsAMismatch(t *testing.T) {
+	a := downloadingAgent(t, t.TempDir(), serveFile(t, nil), plan.Rules{}, new(strings.Builder))
+	_, err := a.take(t.Context(), wholeBlob(task.EmptyDigest, task.PieceSize))
+	if !errors.Is(err, errMismatch) {
+		t.Errorf("got %v, want a mismatch", err)
+	}
+}
+
 func TestWrongBytesAreReplacedAndTheirSourceIsNamed(t *testing.T) {
 	right := noise(2<<20 + 5)
 	stale := bytes.Clone(right)

@@ -113,10 +113,6 @@ func (r *run) gatherInput(ctx context.Context, setup *task.Setup, in *task.Input
 		return input{}, nil
 	}
 	f, err := r.take(ctx, span{digest: in.Digest, blob: in.Blob, offset: in.Offset, length: in.Length})
-	if err == nil && f.size != in.Length {
-		_ = f.Close()
-		err = fmt.Errorf("the file has %d bytes instead of %d, so it %w", f.size, in.Length, errMismatch)
-	}
 	if err != nil || !sandbox.StaysOnDisk(setup, in.Path, in.Length) {
 		return input{whole: f}, err
 	}

@@ -100,10 +100,6 @@ func (c *cache) unpack(ctx context.Context, m *imagedir.Image, layer func(imaged
 	var fetching error
 	err := m.Unpack(ctx, c.path(m.Name), func(l imagedir.Layer) (io.ReadCloser, error) {
 		f, err := layer(l)
-		if err == nil && f.size != l.Size {
-			_ = f.Close() // it was not even read
-			err = fmt.Errorf("the file has %d bytes instead of %d, so it %w", f.size, l.Size, errMismatch)
-		}
 		if err != nil {
 			fetching = fmt.Errorf("layer %s: %w", l.Blob.Short(), err)
 			return nil, fetching
