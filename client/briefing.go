@@ -120,20 +120,8 @@ func (r *run) hastenCall(now time.Time) {
 	r.contact.NotAfter, r.contact.RestUntil = now, time.Time{}
 }
 
-// Picture downloads a project's picture, which is a PNG or JPEG file. It may be called from any goroutine until Close.
-func (a *Agent) Picture(ctx context.Context, project string) (data []byte, contentType string, err error) {
-	if err := task.CheckHandle(project); err != nil {
-		return nil, "", err
-	}
-	return a.readPicture(ctx, protocol.PicturePath(project))
-}
-
-// Logo is like Picture, for the cluster's logo.
-func (a *Agent) Logo(ctx context.Context) (data []byte, contentType string, err error) {
-	return a.readPicture(ctx, protocol.PathLogo)
-}
-
-func (a *Agent) readPicture(ctx context.Context, path string) (data []byte, contentType string, err error) {
+// Picture downloads a PNG or JPEG file from the cluster, such as its logo. It may be called from any goroutine until Close.
+func (a *Agent) Picture(ctx context.Context, path string) (data []byte, contentType string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, ownerPatience)
 	defer cancel()
 	data, err = a.remote.Read(ctx, path, protocol.MaxPictureBytes)

@@ -85,7 +85,7 @@ func TestAgentShowsPendingCreditJobAndTeam(t *testing.T) {
 		time.Sleep(time.Second)
 		expect("after a restart", agent.Status(), 1)
 
-		if got, kind, err := agent.Picture(t.Context(), p.Project); !bytes.Equal(got, file) || kind != "image/png" {
+		if got, kind, err := agent.Picture(t.Context(), protocol.PicturePath(p.Project)); !bytes.Equal(got, file) || kind != "image/png" {
 			t.Errorf("got a picture of type %q and %d bytes (%v)", kind, len(got), err)
 		}
 		if err := agent.Appear(t.Context(), "Zoë", "?!"); !protocol.HasCode(err, protocol.CodeInvalid) {

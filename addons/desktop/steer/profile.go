@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // Appear sets the owner's public name and team on every cluster. An empty name removes the owner from the lists.
@@ -54,24 +55,24 @@ func (m member) appear(ctx context.Context, want control.Listing) error {
 
 // Picture downloads a project's picture from its cluster, unless the owner's limits forbid using the network.
 func (c *Client) Picture(ctx context.Context, project string) (data []byte, contentType string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, askFor)
-	defer cancel()
 	name, _, _ := strings.Cut(project, "@")
-	for _, m := range c.everyone() {
-		if m.runs && m.has(project) && !m.agent.Status().Barred {
-			return m.agent.Picture(ctx, name)
-		}
+	if err := task.CheckHandle(name); err != nil {
+		return nil, "", err
 	}
-	return nil, "", errors.New("the project's cluster cannot be contacted now")
+	return c.picture(ctx, protocol.PicturePath(name), func(m member) bool { return m.has(project) })
 }
 
 // Logo is like Picture, for the logo of the cluster at an address.
 func (c *Client) Logo(ctx context.Context, cluster string) (data []byte, contentType string, err error) {
+	return c.picture(ctx, protocol.PathLogo, func(m member) bool { return !m.lent && m.address == cluster })
+}
+
+func (c *Client) picture(ctx context.Context, path string, serves func(member) bool) (data []byte, contentType string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
-	for _, m := range c.members() {
-		if m.runs && m.address == cluster && !m.agent.Status().Barred {
-			return m.agent.Logo(ctx)
+	for _, m := range c.everyone() {
+		if m.runs && serves(m) && !m.agent.Status().Barred {
+			return m.agent.Picture(ctx, path)
 		}
 	}
 	return nil, "", errors.New("the cluster cannot be contacted now")
