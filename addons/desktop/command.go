@@ -1,14 +1,17 @@
 package desktop
 
 import (
+	"context"
 	"path/filepath"
 	"regexp"
 	"strings"
 
-	"github.com/sheafgrid/sheaf/addons/desktop/manage"
+	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/addons/desktop/service"
+	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 
@@ -53,11 +56,18 @@ type Command[R any] struct {
 	Uninstall uninstallCommand `cmd:"" help:"Remove the service. Your keys and data are kept."`
 }
 
-// Managed returns a context that is cancelled when "sheaf client stop" or a supervisor stops this process.
-var Managed = service.Managed
+// Managed returns a context that is cancelled when "sheaf client stop" or a supervisor stops this process. Service
+// managers send signals, which cancel ctx itself.
+func Managed(ctx context.Context) context.Context {
+	ctx = supervise.Obey(ctx)
+	if onTrial() {
+		return ctx // exiting during a trial would count against the new version
+	}
+	return control.Stoppable(ctx)
+}
 
 // DefaultData returns the data directory that commands use without --data.
-func DefaultData() string { return chooseData(manage.DefaultDir(), service.Home) }
+func DefaultData() string { return chooseData(userdir.Client(), service.Home) }
 
 // chooseData prefers the user's own client, and falls back to the system-wide service if only that exists.
 func chooseData(own, serviceHome string) string {
@@ -73,7 +83,7 @@ var clientCommandPattern = regexp.MustCompile(`sheaf client( [a-z]+)?( --data)?`
 // AimAt returns a function that adds --data to the client commands in a message, so that the user can copy them. It
 // returns nil for the default data directory.
 func AimAt(data string) func(text string) string {
-	if data == "" || data == manage.DefaultDir() {
+	if data == "" || data == userdir.Client() {
 		return nil
 	}
 	return func(text string) string {

@@ -95,7 +95,7 @@ func (c *RunCommand) resolveFlags(a *app) error {
 	if c.Data == "" && c.RefereeFor != "" {
 		c.Data = filepath.Join(userdir.Data(), "referee-"+c.RefereeFor)
 	}
-	c.Data = cmp.Or(c.Data, manage.DefaultDir())
+	c.Data = cmp.Or(c.Data, userdir.Client())
 	a.Rewrite = AimAt(c.Data)
 	if err := checkDataDir(c.Data); err != nil {
 		return err

@@ -40,9 +40,6 @@ var clientFiles = []string{
 	accountPathFile, nameFile, flagsFile, "control.sock", "control.pipe", "lock", journalFile, hostKeyFile,
 }
 
-// DefaultDir returns the data directory of the current user's client.
-func DefaultDir() string { return userdir.Client() }
-
 // RulesFile returns the path of the owner's rules.
 func RulesFile(dir string) string { return filepath.Join(dir, rules.FileName) }
 

@@ -85,7 +85,7 @@ func (s *Page) Serve(ctx context.Context, listener net.Listener) error {
 func New(c Config) (*Page, error) {
 	pages, err := web.Parse(templates, template.FuncMap{
 		"clock": clock, "day": day, "span": control.SecondsText, "label": label, "unpinned": control.Unpinned, "teamPage": teamPage,
-		"command": func(here string) string { return commands[here] }, "clusterKey": control.Cluster.Key, "chooseFrom": chooseFrom,
+		"command": func(here string) string { return commands[here] }, "chooseFrom": chooseFrom,
 	})
 	if err != nil {
 		return nil, err
@@ -145,9 +145,6 @@ type frame struct {
 	Client string // lets an open page recognize this client, in case another user takes over the port
 	Data   any
 }
-
-// Setup reports whether the client has no cluster.
-func (f frame) Setup() bool { return f.Status.NeedsCluster() }
 
 // Left reports whether the owner has left every cluster.
 func (f frame) Left() bool { return f.Status.Code == control.CodeLeft }

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"runtime"
 
-	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/update"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 )
@@ -44,7 +43,7 @@ func SystemWide() bool { return runtime.GOOS == "linux" && os.Getuid() == 0 }
 
 // New returns the system-wide service or the current user's service, with the default paths.
 func New(system bool) *Unit {
-	u := &Unit{System: system, Data: manage.DefaultDir(), Account: userdir.AccountFile()}
+	u := &Unit{System: system, Data: userdir.Client(), Account: userdir.AccountFile()}
 	if system {
 		u.Data, u.Account = Home+"/client", Home+"/account.key"
 	}

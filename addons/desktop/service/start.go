@@ -10,18 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/manage"
 	"github.com/sheafgrid/sheaf/addons/desktop/startup"
 	"github.com/sheafgrid/sheaf/addons/desktop/supervise"
-	"github.com/sheafgrid/sheaf/addons/desktop/update"
 )
-
-// Managed returns a context that is cancelled when the owner or a supervisor stops this process. Service managers send
-// signals, which cancel ctx itself.
-func Managed(ctx context.Context) context.Context {
-	ctx = supervise.Obey(ctx)
-	if os.Getenv(update.TrialMark) != "" {
-		return ctx // exiting during a trial would count against the new version
-	}
-	return control.Stoppable(ctx)
-}
 
 // Start starts an installed service, and waits for the client to answer.
 func (u *Unit) Start(ctx context.Context) error {

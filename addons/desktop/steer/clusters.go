@@ -326,10 +326,8 @@ func (c *Client) address(k *cluster) string {
 	return plan.AddressOf(urls[0])
 }
 
+// apply puts valid rules into effect, and returns their revision for each agent.
 func (c *Client) apply(r plan.Rules) (revisions map[*client.Agent]uint64, err error) {
-	if err := r.Validate(); err != nil {
-		return nil, err
-	}
 	c.at.Lock()
 	defer c.at.Unlock()
 	c.rules = r
