@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -78,7 +77,7 @@ func listen(dir, descriptor string) (net.Listener, error) {
 func dial(ctx context.Context, dir string) (net.Conn, error) {
 	var seed []byte
 	err := fsutil.RetryIfBusy(func() (err error) { // a starting client may be renaming the file
-		seed, err = readSeed(dir)
+		seed, err = fsutil.ReadRegular(filepath.Join(dir, seedFile), 64)
 		return err
 	})
 	if err != nil {
@@ -98,15 +97,6 @@ func dial(ctx context.Context, dir string) (net.Conn, error) {
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
-}
-
-func readSeed(dir string) ([]byte, error) {
-	f, err := os.Open(filepath.Join(dir, seedFile))
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, 64))
 }
 
 // checkOwner returns fs.ErrPermission unless the current user owns the pipe. Only an administrator can create an object

@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -78,12 +79,11 @@ type Survey struct {
 func (l *List) Survey(ctx context.Context, cfg remote.Config) *Survey {
 	ctx, cancel := context.WithTimeoutCause(ctx, surveyTimeout, errors.New("time ran out, because too many of the listed clusters are not responding"))
 	defer cancel()
-	found, slots := make([]Cluster, len(l.Entries)), make(chan struct{}, atOnce)
-	var asking sync.WaitGroup
+	found := make([]Cluster, len(l.Entries))
+	var asking errgroup.Group
+	asking.SetLimit(atOnce)
 	for i, e := range l.Entries {
-		slots <- struct{}{}
-		asking.Go(func() {
-			defer func() { <-slots }()
+		asking.Go(func() error {
 			c := Cluster{Entry: e, URL: e.URLs[0]}
 			err := c.ask(ctx, cfg)
 			if err != nil {
@@ -93,9 +93,10 @@ func (l *List) Survey(ctx context.Context, cfg remote.Config) *Survey {
 				c.Problem = "not contacted, because this address is inside your own network"
 			}
 			found[i] = c
+			return nil
 		})
 	}
-	asking.Wait()
+	_ = asking.Wait() // each cluster has its own Problem
 	s := &Survey{Clusters: []Cluster{}, Unavailable: []Cluster{}, Skipped: l.Skipped}
 	for _, c := range found {
 		switch {

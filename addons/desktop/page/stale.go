@@ -17,7 +17,7 @@ func clusterIDs(st control.Status) string {
 }
 
 // sameClusters refuses a form from a page that showed other clusters, because its project names may now mean a
-// successor's projects (V2).
+// successor's projects (V2). The next handler finds the form parsed.
 func (s *Page) sameClusters(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.PostFormValue("shown") == clusterIDs(s.Machine.Status()) {

@@ -103,7 +103,7 @@ func (s *Page) pause(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Page) project(w http.ResponseWriter, r *http.Request) {
-	c := control.Change{Allow: posted(r, "allow"), Deny: posted(r, "deny")}
+	c := control.Change{Allow: r.PostForm["allow"], Deny: r.PostForm["deny"]}
 	if name := r.PostFormValue("weigh"); name != "" {
 		weight, err := strconv.Atoi(cmp.Or(r.PostFormValue("weight"), "0")) // nothing: none of its own
 		if err != nil {
@@ -118,14 +118,6 @@ func (s *Page) project(w http.ResponseWriter, r *http.Request) {
 // native grants or withdraws consent to a project's native programs. It ignores the URL's query, so a link grants
 // nothing (V2).
 func (s *Page) native(w http.ResponseWriter, r *http.Request) {
-	c := control.Change{AllowNative: posted(r, "allow"), DenyNative: posted(r, "deny")}
+	c := control.Change{AllowNative: r.PostForm["allow"], DenyNative: r.PostForm["deny"]}
 	s.change(w, r, c, "/projects#native", s.projects)
-}
-
-// posted returns the first value of a form field as a list, which is empty if the value is.
-func posted(r *http.Request, field string) []string {
-	if value := r.PostFormValue(field); value != "" {
-		return []string{value}
-	}
-	return nil
 }
