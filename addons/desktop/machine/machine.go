@@ -173,29 +173,6 @@ func (p *peak) note(now time.Time, value int) {
 
 func (p *peak) most() int { return max(p.now, p.before) }
 
-// meter measures what other programs use of the processors. Tasks have a lower priority, which systems count apart.
-type meter struct {
-	at   time.Time
-	last usage.Machine
-}
-
-// others is what they used since the last call, in percent of all processors; below 0: it is too early to say.
-func (m *meter) others(now time.Time, read func() (usage.Machine, error)) (percent int, known bool) {
-	if age := now.Sub(m.at); age >= 0 && age < shortest {
-		return -1, true
-	}
-	next, err := read()
-	if err != nil {
-		return 0, false
-	}
-	before, first := m.last, m.at.IsZero()
-	m.at, m.last = now, next
-	if first || next.Total <= before.Total {
-		return -1, true
-	}
-	return int(usage.OthersPercent(before, next)), true
-}
-
 // knowsTime reports whether the time zone is known. Where TZ names none, Go silently takes UTC.
 func knowsTime(tz, local string) bool {
 	tz = strings.TrimPrefix(tz, ":")

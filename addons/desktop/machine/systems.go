@@ -15,19 +15,31 @@ import (
 type linux struct {
 	sys     fs.FS // its root; tests give one that was recorded
 	desktop *desktop
-	load    meter
 	nvidia  nvidia
+
+	times   usage.Machine // of the processors at timesAt
+	timesAt time.Time
 
 	display   bool // a display server ran at displayAt
 	displayAt time.Time
 }
 
+// others leaves tasks out by their low priority, which the kernel counts apart.
 func (l *linux) others(now time.Time) (percent int, known bool) {
-	return l.load.others(now, func() (usage.Machine, error) {
-		m, err := usage.ParseMachine(text(l.sys, "proc/stat"))
-		m.Own = usage.ParseOwn(text(l.sys, "proc/self/stat"))
-		return m, err
-	})
+	if age := now.Sub(l.timesAt); age >= 0 && age < shortest {
+		return -1, true
+	}
+	next, err := usage.ParseMachine(text(l.sys, "proc/stat"))
+	if err != nil {
+		return 0, false
+	}
+	next.Own = usage.ParseOwn(text(l.sys, "proc/self/stat"))
+	before, first := l.times, l.timesAt.IsZero()
+	l.times, l.timesAt = next, now
+	if first || next.Total <= before.Total {
+		return -1, true
+	}
+	return int(usage.OthersPercent(before, next)), true
 }
 
 func (l *linux) power(time.Time) (battery bool, charge int, known bool) { return power(l.sys) }
