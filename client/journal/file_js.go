@@ -21,8 +21,8 @@ type database struct {
 
 // transaction and bucket have the methods of bbolt's that the journal uses.
 type (
-	transaction struct{ buckets map[string]*bucket }
-	bucket      struct{ values map[string][]byte }
+	transaction struct{ buckets map[string]bucket }
+	bucket      map[string][]byte
 )
 
 // listBytes is the file: all buckets, each followed by its values.
@@ -37,7 +37,7 @@ type entryBytes struct {
 
 // Open opens the journal at path, or makes it; its folder must exist.
 func Open(path string) (*Journal, error) {
-	j := &Journal{path: path, db: &database{now: &transaction{map[string]*bucket{}}}}
+	j := &Journal{path: path, db: &database{now: &transaction{map[string]bucket{}}}}
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return j, j.update(layOut)
@@ -63,9 +63,9 @@ func (j *Journal) view(fn func(*transaction) error) error {
 func (j *Journal) write(fn func(*transaction) error) error {
 	j.db.mu.Lock()
 	defer j.db.mu.Unlock()
-	next := &transaction{map[string]*bucket{}}
+	next := &transaction{map[string]bucket{}}
 	for name, b := range j.db.now.buckets {
-		next.buckets[name] = &bucket{maps.Clone(b.values)}
+		next.buckets[name] = maps.Clone(b)
 	}
 	err := fn(next)
 	if err == nil {
@@ -81,7 +81,7 @@ func (tx *transaction) encode() []byte {
 	var list listBytes
 	for name, b := range tx.buckets {
 		list.Entries = append(list.Entries, entryBytes{Key: []byte(name)})
-		for key, value := range b.values {
+		for key, value := range b {
 			list.Entries = append(list.Entries, entryBytes{[]byte(key), value})
 		}
 	}
@@ -93,7 +93,7 @@ func (tx *transaction) decode(file []byte) error {
 	if err := decode(file, frameList, &list, "its list"); err != nil {
 		return err
 	}
-	var b *bucket
+	var b bucket
 	for _, e := range list.Entries {
 		switch {
 		case len(e.Value) == 0:
@@ -101,16 +101,16 @@ func (tx *transaction) decode(file []byte) error {
 		case b == nil:
 			return ErrDamaged
 		default:
-			b.values[string(e.Key)] = e.Value
+			b[string(e.Key)] = e.Value
 		}
 	}
 	return nil
 }
 
-func (tx *transaction) Bucket(name []byte) *bucket { return tx.buckets[string(name)] }
+func (tx *transaction) Bucket(name []byte) bucket { return tx.buckets[string(name)] }
 
-func (tx *transaction) CreateBucket(name []byte) (*bucket, error) {
-	tx.buckets[string(name)] = &bucket{map[string][]byte{}}
+func (tx *transaction) CreateBucket(name []byte) (bucket, error) {
+	tx.buckets[string(name)] = bucket{}
 	return tx.Bucket(name), nil
 }
 
@@ -119,21 +119,21 @@ func (tx *transaction) DeleteBucket(name []byte) error {
 	return nil
 }
 
-func (b *bucket) Get(key []byte) []byte { return b.values[string(key)] }
+func (b bucket) Get(key []byte) []byte { return b[string(key)] }
 
-func (b *bucket) Put(key, value []byte) error {
-	b.values[string(key)] = value
+func (b bucket) Put(key, value []byte) error {
+	b[string(key)] = value
 	return nil
 }
 
-func (b *bucket) Delete(key []byte) error {
-	delete(b.values, string(key))
+func (b bucket) Delete(key []byte) error {
+	delete(b, string(key))
 	return nil
 }
 
-func (b *bucket) ForEach(visit func(key, value []byte) error) error {
-	for _, key := range slices.Sorted(maps.Keys(b.values)) {
-		if err := visit([]byte(key), b.values[key]); err != nil {
+func (b bucket) ForEach(visit func(key, value []byte) error) error {
+	for _, key := range slices.Sorted(maps.Keys(b)) {
+		if err := visit([]byte(key), b[key]); err != nil {
 			return err
 		}
 	}
