@@ -104,7 +104,7 @@ func TestTheChildIsConfined(t *testing.T) {
 	if os.Geteuid() != 0 && found["cwd"] == "" {
 		found["cwd"] = "/" // its own user may not look any more
 	}
-	if found["oom_score_adj"] != "1000\n" || found["environ"] != logVariable+"=1\x00" || found["cwd"] != "/" {
+	if found["oom_score_adj"] != "1000\n" || found["environ"] != "" || found["cwd"] != "/" {
 		t.Errorf("oom score %q, environment %q, folder %q", found["oom_score_adj"], found["environ"], found["cwd"])
 	}
 	// Process, parent, group, session: the child leads a session of its own.

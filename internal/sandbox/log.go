@@ -3,7 +3,6 @@ package sandbox
 import (
 	"errors"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -15,12 +14,7 @@ const (
 	logInterval = 100 * time.Millisecond
 	logTail     = task.MaxLogStream + 1 // the extra byte tells Log.Clean that the beginning is missing
 
-	// logVariable tells a child that its parent takes logs and rejected files. An older parent, whose program file was
-	// replaced by an update, does not.
-	logVariable = "SHEAF_LOG"
 )
-
-func parentTakesLogs() bool { return inBrowser || os.Getenv(logVariable) != "" }
 
 // tailFunc fills b with the end of a stream, and returns the number of bytes and the size of the whole stream.
 type tailFunc func(stream string, b []byte) (n int, size int64)
@@ -36,7 +30,7 @@ func (h *heartbeat) follow(tail tailFunc) {
 func (h *heartbeat) sendLog() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.tail == nil || !parentTakesLogs() {
+	if h.tail == nil {
 		return
 	}
 	for i, stream := range [...]string{task.OutputStdout, task.OutputStderr} {

@@ -112,7 +112,6 @@ func (r *run) configure(cmd *exec.Cmd, cardMemory *os.File) {
 	for n, file := range r.diskFiles() {
 		set(fmt.Sprint(child.InputVariable, n), file)
 	}
-	set(logVariable, 1)
 	if r.shared != nil {
 		set(sharedVariable, 1)
 		cmd.ExtraFiles = []*os.File{r.shared}

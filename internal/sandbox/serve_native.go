@@ -47,9 +47,6 @@ func (s *session) serveNative() error {
 	if err != nil {
 		return err
 	}
-	if r.Exit.Trap() && !parentTakesLogs() {
-		r.Outputs = nil
-	}
 	o := Outcome{Exit: r.Exit, Work: r.Work, Memory: r.Memory, Left: r.Left, Outputs: r.Outputs, Diagnostic: r.Diagnostic}
 	buffer := make([]byte, maxFrame[frameContent])
 	return s.sendOutcome(o, func(w io.Writer, i int) error {
