@@ -163,8 +163,6 @@ func (o *Outcome) keepContent(_ string, size int64) (io.Writer, error) {
 func readReply(replies io.Reader, buffer *[]byte) (frameKind, []byte, error) {
 	kind, payload, err := readFrame(replies, buffer)
 	switch {
-	case err == nil && (kind == frameRequest || kind == framePiece || kind == frameCard || kind == frameCode || kind == frameSave):
-		return 0, nil, fmt.Errorf("%w: unexpected frame %q", ErrBadReply, byte(kind))
 	case err == nil:
 		return kind, payload, nil
 	case errors.Is(err, errFrame):
