@@ -7,19 +7,9 @@ import (
 // maxOpen bounds the descriptors that a program has open at a time.
 const maxOpen = 1024
 
-// stream tells a standard stream from what is open in the file system.
-type stream uint8
-
-const (
-	streamNone stream = iota
-	streamIn          // standard input, which is empty
-	streamOut         // standard output or standard error
-)
-
 // descriptor is something that a program has open.
 type descriptor struct {
-	stream    stream
-	body      *body // of a stream out, or of a file; nil: a folder or standard input
+	body      *body // of standard output or error, or of a file; nil: a folder or standard input
 	node      *node // nil: a stream
 	preopened bool
 	current   bool // it is preopened as the current folder
@@ -79,7 +69,7 @@ func (d *descriptor) rights() uint64 {
 	if !d.writable {
 		r &^= rightWrite
 	}
-	if d.stream != streamNone {
+	if d.node == nil {
 		r &^= rightSeek | rightTell
 	}
 	return r

@@ -138,7 +138,7 @@ func (s *System) saveDescriptor(w *dump.Writer, d *descriptor, lost *nameless) {
 	case d == nil:
 		w.Uint(savedFree)
 		return
-	case d.stream == streamIn:
+	case d.node == nil && d.body == nil:
 		w.Uint(savedIn)
 	case d.body == &s.stdout:
 		w.Uint(savedOut)
@@ -302,11 +302,10 @@ func (s *System) restoreDescriptor(r *dump.Reader, lost []*node) *descriptor {
 	}
 	switch kind {
 	case savedIn:
-		d.stream = streamIn
 	case savedOut:
-		d.stream, d.body = streamOut, &s.stdout
+		d.body = &s.stdout
 	case savedErr:
-		d.stream, d.body = streamOut, &s.stderr
+		d.body = &s.stderr
 	default:
 		s.restoreOpen(r, d, lost)
 		return d

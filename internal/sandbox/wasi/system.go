@@ -149,9 +149,9 @@ func New(c Config) (*System, error) {
 // standard is what a program finds open when it begins.
 func (s *System) standard() []*descriptor {
 	open := []*descriptor{
-		{stream: streamIn, readable: true},
-		{stream: streamOut, body: &s.stdout, writable: true},
-		{stream: streamOut, body: &s.stderr, writable: true},
+		{readable: true},
+		{body: &s.stdout, writable: true},
+		{body: &s.stderr, writable: true},
 		{node: s.in, preopened: true},
 	}
 	if s.stdin != nil { // a file, as after a shell's <: the program may ask for its size, and seek

@@ -86,7 +86,7 @@ func (s *System) read(c call, d *descriptor, offset uint64, count int) (uint64, 
 // fdWrite(fd, iovs, iovsN, count *u32)
 func (s *System) fdWrite(c call, d *descriptor) error {
 	offset := d.offset
-	if d.body != nil && (d.stream == streamOut || d.flags&flagAppend != 0) {
+	if d.body != nil && (d.node == nil || d.flags&flagAppend != 0) {
 		offset = d.body.size
 	}
 	n, err := s.write(c, d, offset, 3)
