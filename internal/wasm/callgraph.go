@@ -152,15 +152,15 @@ func WeightsOfCalls(version uint16) (CallWeights, error) {
 	if err != nil {
 		return CallWeights{}, err
 	}
-	return meter.calls, nil
+	return CallWeights{Call: 512, Item: 32, Letter: 4, Moved: 3, Grown: 6, Terms: meter.terms}, nil
 }
 
 // trace returns where each body has NaNs to replace, and the roles of all functions, imported ones first.
-func (m *module) trace(version *meter) ([][]fix, []role) {
+func (m *module) trace() ([][]fix, []role) {
 	if m.taken == nil {
 		m.taken = make([]bool, len(m.functions))
 	}
-	t := &tracer{m: m, meter: version, kept: map[uint32]bool{}}
+	t := &tracer{m: m, kept: map[uint32]bool{}}
 	g := &callGraph{functions: len(m.functions)}
 	typeNodes := g.addTypes(m)
 	for _, e := range m.exports {

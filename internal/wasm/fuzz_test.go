@@ -118,7 +118,7 @@ func FuzzRewrite(f *testing.F) {
 		} else {
 			compiled.Close(ctx)
 		}
-		if interruptible, err := wasm.RewriteInterruptible(module, wasm.BaseMeter); err == nil {
+		if interruptible, err := wasm.Instrument(module, wasm.ProgramRules(1<<16), wasm.BaseMeter, true); err == nil {
 			a, err := wasm.Inspect(interruptible)
 			if b, _ := wasm.Inspect(metered); err == nil && a.Layout != b.Layout {
 				t.Errorf("in a browser it would pay for %+v, elsewhere for %+v", a.Layout, b.Layout)

@@ -8,8 +8,8 @@ import (
 
 // checkLinked refuses what a compiler made and no linker finished; custom sections tell.
 func (m *module) checkLinked() error {
-	for _, c := range m.custom {
-		switch c.Name {
+	for _, name := range m.custom {
+		switch name {
 		case "linking":
 			return unsupported("is an object file that was not linked: link it into a program with wasm-ld")
 		case "dylink.0", "dylink":

@@ -42,7 +42,7 @@ func TestInspect(t *testing.T) {
 	if len(i.Exports) != 2 || i.Exports[0].Name != "_start" || i.Exports[0].Index != 1 || i.Exports[1].Kind != wasm.KindMemory {
 		t.Errorf("exports %+v", i.Exports)
 	}
-	if want := []wasm.Custom{{Name: "name", Size: 8}}; !slices.Equal(i.Custom, want) {
+	if want := []string{"name"}; !slices.Equal(i.Custom, want) {
 		t.Errorf("custom sections %+v, want %+v", i.Custom, want)
 	}
 }

@@ -1,6 +1,6 @@
 package wasm
 
-// HooksExport is a table in a module that RewriteInterruptible made. Its host fills it before the program begins. No
+// HooksExport is a table in an interruptible module (see Instrument). Its host fills it before the program begins. No
 // program has an export of that name.
 const HooksExport = globalPrefix + "hooks"
 
@@ -13,13 +13,6 @@ const (
 
 	hooks
 )
-
-// RewriteInterruptible is Rewrite for a host that cannot reach a program from outside, as a browser cannot. Such a host
-// sets LimitExport a little ahead of the count, and so gets a turn every few milliseconds. It also decides whether the
-// memory grows. The program is counted and ended exactly as Rewrite's is, but these bytes may change between releases.
-func RewriteInterruptible(module []byte, version uint16) ([]byte, error) {
-	return rewrite(module, version, true)
-}
 
 // withHooks adds to a section what the hooks need there: their types, their table, or its export.
 func (m *module) withHooks(id byte, section []byte, there bool) ([]byte, bool) {

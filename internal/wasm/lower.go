@@ -43,24 +43,23 @@ func (l *lowerer) payloadGlobal() uint32 { return l.tagGlobal() + 1 }
 
 func (l *lowerer) module() ([]byte, error) {
 	m := l.m
-	var code []byte
+	var code vector
 	for i := range m.bodies {
 		body, err := l.function(i)
 		if err != nil {
 			return nil, err
 		}
-		code = append(appendU32(code, uint32(len(body))), body...)
+		code.addBody(body)
 	}
 	exports, functions := slices.Clone(m.exports), slices.Clone(m.functions)
 	for i, e := range exports {
 		if e.Kind == KindFunction && l.escapes(e.Index) {
 			exports[i].Index, functions = uint32(len(functions)), append(functions, functions[e.Index])
 			l.entry(e)
-			code = append(appendU32(code, uint32(len(l.out))), l.out...)
+			code.addBody(l.out)
 		}
 	}
-	declarations := appendU32(nil, uint32(len(functions)-m.importedFunctions))
-	code = slices.Concat(declarations, code)
+	declarations := appendU32(nil, code.count)
 	for _, typ := range functions[m.importedFunctions:] {
 		declarations = appendU32(declarations, typ)
 	}
@@ -70,7 +69,7 @@ func (l *lowerer) module() ([]byte, error) {
 		sectionFunction: declarations,
 		sectionGlobal:   slices.Concat(appendEntries(globals, 2), variable, variable),
 		sectionExport:   encodeExports(exports),
-		sectionCode:     code,
+		sectionCode:     code.bytes(),
 	}), nil
 }
 

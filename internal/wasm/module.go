@@ -162,8 +162,8 @@ type section struct {
 type module struct {
 	bytes    []byte
 	sections []section
-	custom   []Custom
-	names    reader // of the name section, which nothing has checked
+	custom   []string // the names of custom sections
+	names    reader   // of the name section, which nothing has checked
 	profile  Profile
 
 	types     []FuncType
@@ -297,7 +297,6 @@ func (m *module) readSection(id byte, r *reader) {
 
 // readCustom notes a custom section. What is in it is nobody's business but that of tools.
 func (m *module) readCustom(r *reader) {
-	size := r.left()
 	name := r.name()
 	if name == profileSection && r.err == nil {
 		m.profile = r.module[r.at:r.end]
@@ -306,7 +305,7 @@ func (m *module) readCustom(r *reader) {
 	if len(m.custom) == maxCustom {
 		r.fail(tooLarge("it has more than %d custom sections: strip the module", maxCustom))
 	}
-	m.custom = append(m.custom, Custom{name, size})
+	m.custom = append(m.custom, name)
 	if name == "name" {
 		m.names = *r
 	}

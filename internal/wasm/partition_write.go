@@ -19,6 +19,9 @@ func (v *vector) add(parts ...[]byte) uint32 {
 	return v.count - 1
 }
 
+// addBody appends a function's code, behind its size.
+func (v *vector) addBody(body []byte) { v.add(appendU32(nil, uint32(len(body))), body) }
+
 func (v *vector) bytes() []byte { return append(appendU32(nil, v.count), v.entries...) }
 
 // partWriter writes the core or a unit. Each part has only the types and imports that it uses, because engines pay for
@@ -194,7 +197,7 @@ func (w *partWriter) define(part int) {
 }
 
 func (w *partWriter) addFunction(typ uint32) uint32 {
-	w.code.add(appendU32(nil, uint32(len(w.out))), w.out)
+	w.code.addBody(w.out)
 	return w.functions.add(appendU32(nil, w.useType(typ)))
 }
 

@@ -57,14 +57,13 @@ func ReportCalls(module []byte, scratch uint32) ([]byte, Profile, error) {
 		return nil, nil, unsupported("must import fd_write, and only functions, to be profiled")
 	}
 	var code vector
-	add := func(body []byte) { code.add(appendU32(nil, uint32(len(body))), body) }
 	for i, b := range m.bodies {
 		w := emitter{out: appendLocalGroups(nil, b.locals, 0)}
 		w.emitI32(uint32(i))
 		w.emitIndex(opCall, uint32(len(m.functions)))
-		add(append(w.out, module[b.from:b.to]...))
+		code.addBody(append(w.out, module[b.from:b.to]...))
 	}
-	add(callReporter(uint32(write), scratch))
+	code.addBody(callReporter(uint32(write), scratch))
 	types, _ := m.content(sectionType)
 	functions, _ := m.content(sectionFunction)
 	return m.withSections(map[byte][]byte{

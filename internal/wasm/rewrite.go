@@ -44,9 +44,7 @@ const maxRewritten = 128 << 20
 // The module must be valid, and Rewrite checks that it is; but what its host has to provide is for Check to say. Errors
 // wrap ErrMeter, ErrNotWasm, ErrInvalid, ErrUnsupported, ErrTooLarge, ErrImport when the version is too old for the
 // module, or ErrExport when the module already exports a name of the meter.
-func Rewrite(module []byte, version uint16) ([]byte, error) { return rewrite(module, version, false) }
-
-func rewrite(module []byte, version uint16, interruptible bool) ([]byte, error) {
+func Rewrite(module []byte, version uint16) ([]byte, error) {
 	m, err := read(module)
 	if err != nil {
 		return nil, err
@@ -57,10 +55,14 @@ func rewrite(module []byte, version uint16, interruptible bool) ([]byte, error) 
 	if err := m.validateCode(); err != nil {
 		return nil, err
 	}
-	return m.rewrite(version, interruptible)
+	return m.rewrite(version, false)
 }
 
-// Instrument is Check followed by Rewrite or RewriteInterruptible, but validates the code only once.
+// Instrument is Check followed by Rewrite, but validates the code only once.
+//
+// An interruptible module is for a host that cannot reach a program from outside, as a browser cannot. Such a host
+// sets LimitExport a little ahead of the count, and so gets a turn every few milliseconds. It also decides whether the
+// memory grows. The program is counted and ended exactly as Rewrite's is, but its bytes may change between releases.
 func Instrument(module []byte, rules Rules, version uint16, interruptible bool) ([]byte, error) {
 	m, err := check(module, rules)
 	if err != nil {
@@ -70,7 +72,7 @@ func Instrument(module []byte, rules Rules, version uint16, interruptible bool) 
 }
 
 func findMeter(version uint16) (*meter, error) {
-	if int(version) >= len(meters) || meters[version].weight == nil {
+	if int(version) >= len(meters) || meters[version].contract == "" {
 		return nil, fmt.Errorf("%w: version %d was requested, but this release of Sheaf supports %s", ErrMeter, version, KnownMeters)
 	}
 	return &meters[version], nil
@@ -106,8 +108,8 @@ func (m *module) rewrite(version uint16, interruptible bool) ([]byte, error) {
 		return nil, fmt.Errorf("%w: it imports matrix products, which version %d of the meter does not count; publish the program with meter version %d",
 			ErrImport, version, MeterUnder(meter.contract, need))
 	}
-	fixes, roles := m.trace(meter)
-	w := &functionWriter{m: m, meter: meter, roles: roles, interruptible: interruptible}
+	fixes, roles := m.trace()
+	w := &functionWriter{m: m, roles: roles, interruptible: interruptible}
 	code, err := w.writeCode(fixes)
 	if err != nil {
 		return nil, err
@@ -170,32 +172,29 @@ func (w *emitter) emitI64(number int64) {
 	w.out = appendSigned(append(w.out, byte(opI64Const)), number)
 }
 
-// meter is one version of what work costs. A version that was released never changes: task checksums name it.
+// meter is what sets one version of the meter apart. A version that was released never changes: task checksums name it.
 type meter struct {
-	weight     func(op opcode) int64 // of an instruction, before its length
-	byteShift  int64                 // an instruction on n bytes costs n >> byteShift more
-	pageWeight int64                 // a page of memory that was added costs this
-	calls      CallWeights           // of the system
-	contract   Contract
+	contract Contract
+	terms    [3]uint8 // see CallWeights.Terms
 }
 
 // meters are the versions by number; there is no version 0.
 var meters = [...]meter{
-	BaseMeter:         firstMeter(W1, [3]uint8{}),
-	MatrixMeter:       firstMeter(W1, [...]uint8{4, 3, 2}),
-	FolderMeter:       firstMeter(W2, [3]uint8{}),
-	FolderMatrixMeter: firstMeter(W2, [...]uint8{4, 3, 2}),
-	LargeMeter:        firstMeter(W1, [...]uint8{4, 3, 2}),
-	FolderLargeMeter:  firstMeter(W2, [...]uint8{4, 3, 2}),
+	BaseMeter:         {contract: W1},
+	MatrixMeter:       {W1, productTerms},
+	FolderMeter:       {contract: W2},
+	FolderMatrixMeter: {W2, productTerms},
+	LargeMeter:        {W1, productTerms},
+	FolderLargeMeter:  {W2, productTerms},
 }
 
-// firstMeter has the weights that all versions so far share.
-func firstMeter(c Contract, terms [3]uint8) meter {
-	return meter{
-		weight: weigh, byteShift: 3, pageWeight: 64 << 10 >> 3, contract: c,
-		calls: CallWeights{Call: 512, Item: 32, Letter: 4, Moved: 3, Grown: 6, Terms: terms},
-	}
-}
+var productTerms = [3]uint8{4, 3, 2}
+
+// What lengths cost, in all versions.
+const (
+	byteShift  = 3                     // an instruction on n bytes costs n >> byteShift more
+	pageWeight = 64 << 10 >> byteShift // a page of memory that was added costs this
+)
 
 // weightRow gives neighbouring opcodes a weight.
 type weightRow struct {
@@ -267,33 +266,19 @@ func Strip(module []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := append(make([]byte, 0, len(module)), module[:8]...)
-	for _, s := range m.sections {
-		out = appendSection(out, s.id, module[s.from:s.to])
-	}
-	return m.profile.AppendTo(out), nil
+	return m.profile.AppendTo(m.withSections(nil)), nil
 }
 
 // Unmetered returns a module with the exports of a meter, but nothing counts and nothing stops it. It shows what the
-// meter costs, and is never for a program that somebody sent. The module must have globals and exports. Errors are
-// those of Inspect.
+// meter costs, and is never for a program that somebody sent. Errors are those of Inspect.
 func Unmetered(module []byte) ([]byte, error) {
 	m, err := read(module)
 	if err != nil {
 		return nil, err
 	}
-	out := append(make([]byte, 0, len(module)+64), module[:8]...)
-	for _, s := range m.sections {
-		content := module[s.from:s.to]
-		switch s.id {
-		case sectionGlobal:
-			content = m.meterGlobals(content)
-		case sectionExport:
-			content = m.meterExports(content)
-		}
-		out = appendSection(out, s.id, content)
-	}
-	return out, nil
+	globals, _ := m.content(sectionGlobal)
+	exports, _ := m.content(sectionExport)
+	return m.withSections(map[byte][]byte{sectionGlobal: m.meterGlobals(globals), sectionExport: m.meterExports(exports)}), nil
 }
 
 // use says who needs the count at the end of a segment.

@@ -147,20 +147,14 @@ type Limits struct {
 	HasMax bool
 }
 
-// Custom is a custom section: debug information, names, notes of tools.
-type Custom struct {
-	Name string
-	Size int // in bytes, with the name
-}
-
 // Info is what a module says about itself.
 type Info struct {
 	Functions int    // with code, without imported ones
 	Memory    Limits // in pages; none where there is no memory
 	Imports   []Import
 	Exports   []Export
-	Custom    []Custom
-	Steps     bool // it is a program in steps: it exports InitExport, StepExport and ResultExport
+	Custom    []string // the names of custom sections: debug information, names, notes of tools
+	Steps     bool     // it is a program in steps: it exports InitExport, StepExport and ResultExport
 	Layout    Layout
 }
 

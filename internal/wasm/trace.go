@@ -8,8 +8,7 @@ import (
 // tracer follows what the values of a function may be, without running it: where NaNs must be replaced, whom it calls,
 // and how much it has on the stack. The module must be valid. Code that is never reached is left out.
 type tracer struct {
-	m     *module
-	meter *meter
+	m *module
 
 	at     int // the instruction, by its number in the function
 	dead   deadCode
@@ -278,7 +277,7 @@ func join(to, from []facts) (lost bool) {
 
 // step follows one instruction that can be reached.
 func (t *tracer) step(in *instruction) {
-	t.work += t.meter.weight(in.op)
+	t.work += weigh(in.op)
 	if shape := in.op.shape(); shape.typed {
 		left := t.compute(in, t.take(len(shape.pops)))
 		if len(shape.pushes) > 0 {

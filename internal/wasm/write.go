@@ -15,10 +15,9 @@ package wasm
 type functionWriter struct {
 	emitter
 	m     *module
-	meter *meter
 	roles []role
 
-	interruptible bool  // see RewriteInterruptible
+	interruptible bool  // see Instrument
 	ticks         []int // of this function: where they stand in out
 	hints         hints
 
@@ -121,7 +120,7 @@ func (w *functionWriter) function(i int, fixes []fix) {
 		switch {
 		case w.dead.skips(in.op):
 		case r.at < r.end && w.isRound(&in, r.module[r.at]):
-			w.cost += w.meter.weight(in.op)
+			w.cost += weigh(in.op)
 			w.writeRounds()
 		default:
 			w.step(&in)
@@ -131,7 +130,7 @@ func (w *functionWriter) function(i int, fixes []fix) {
 
 // step takes an instruction into the segment, and ends that where control flow parts or meets, or at calls.
 func (w *functionWriter) step(in *instruction) {
-	w.cost += w.meter.weight(in.op)
+	w.cost += weigh(in.op)
 	switch in.op {
 	case opBlock:
 		w.add(in)
@@ -158,11 +157,11 @@ func (w *functionWriter) step(in *instruction) {
 	case opCall, opCallIndirect:
 		w.call(in)
 	case opMemoryInit, opMemoryCopy, opMemoryFill:
-		w.chargeLength(in, w.meter.byteShift)
+		w.chargeLength(in, byteShift)
 	case opTableInit, opTableCopy, opTableFill:
 		w.chargeLength(in, 0)
 	case opMemoryGrow:
-		w.chargeGrowth(in, w.meter.pageWeight)
+		w.chargeGrowth(in, pageWeight)
 	case opTableGrow:
 		w.chargeGrowth(in, 1)
 	default:
