@@ -3,7 +3,6 @@ package remote
 import (
 	"context"
 	"crypto/ed25519"
-	"maps"
 
 	"github.com/sheafgrid/sheaf/internal/remote/http"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -35,11 +34,8 @@ func (r *Remote) read(req *http.Request, path string, send func(*http.Request) (
 		drain(resp.Body)
 		r.SignReads()
 	}
-	signed, err := http.NewRequestWithContext(req.Context(), http.MethodGet, req.URL.String(), http.NoBody)
-	if err != nil {
-		return nil, &ownError{err}
-	}
-	maps.Copy(signed.Header, req.Header)
+	signed := req.WithContext(req.Context()) // a copy
+	signed.Header = req.Header.Clone()
 	if err := r.sign(req.Context(), signed.Header, path, *key); err != nil {
 		return nil, err
 	}
