@@ -33,13 +33,12 @@ type CodeCache struct {
 	limit atomic.Int64 // bytes of all files together
 	spare atomic.Int64 // bytes that can be added before the next eviction
 
-	mu        sync.Mutex
-	compiling map[string]*Hold // of the run that makes a translation now, by key; nil if it has none
+	compiling sync.Map // by key, the *Hold of the run that makes a translation now; nil if it has none
 }
 
 // NewCodeCache keeps at most limit bytes in a folder, which it makes when there is something to keep.
 func NewCodeCache(dir string, limit int64) *CodeCache {
-	c := &CodeCache{dir: dir, compiling: map[string]*Hold{}}
+	c := &CodeCache{dir: dir}
 	c.limit.Store(limit)
 	return c
 }
@@ -81,12 +80,12 @@ func (c *CodeCache) await(ctx context.Context, key string, hold *Hold, inTurns b
 	for waited := false; ctx.Err() == nil; waited = true {
 		claimed, worthWaiting := c.claim(key, hold)
 		if claimed && waited && !inTurns {
-			c.release(key)
+			c.compiling.Delete(key)
 			break
 		}
 		if claimed {
 			c.restore(ctx, key)
-			return c.open(key), sync.OnceFunc(func() { c.release(key) })
+			return c.open(key), sync.OnceFunc(func() { c.compiling.Delete(key) })
 		}
 		if !worthWaiting {
 			break
@@ -99,20 +98,11 @@ func (c *CodeCache) await(ctx context.Context, key string, hold *Hold, inTurns b
 // claim makes the caller the run that compiles, unless there is one. That run is worth waiting for, except if it is held
 // while the caller may go on.
 func (c *CodeCache) claim(key string, hold *Hold) (claimed, worthWaiting bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	other, taken := c.compiling[key]
-	if taken {
-		return false, !other.Held() || hold.Held()
+	other, taken := c.compiling.LoadOrStore(key, hold)
+	if !taken {
+		return true, false
 	}
-	c.compiling[key] = hold
-	return true, false
-}
-
-func (c *CodeCache) release(key string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.compiling, key)
+	return false, !other.(*Hold).Held() || hold.Held()
 }
 
 // open returns the file under a key, for reading only: a translation, and its CRC-32. A damaged file counts as none.

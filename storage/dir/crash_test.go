@@ -113,7 +113,7 @@ func wantIntact(t *testing.T, s *Store, h *history) {
 			counted.add(size)
 		}
 	}
-	if u := &s.usage; u.blobs != listed+int64(len(s.shards.unsynced)) || u.blobs != counted.blobs || u.bytes != counted.bytes || u.reserved != 0 {
+	if u := &s.usage; u.blobs != listed+int64(hiddenBlobs(s)) || u.blobs != counted.blobs || u.bytes != counted.bytes || u.reserved != 0 {
 		t.Errorf("usage: %d blobs, %d bytes, %d reserved; listed are %d, on disk %d with %d bytes",
 			u.blobs, u.bytes, u.reserved, listed, counted.blobs, counted.bytes)
 	}
@@ -240,8 +240,8 @@ func TestNotThereBeforeItIsDurable(t *testing.T) {
 	h.put(s, put)
 	h.batch(s, batched)
 	h.put(s, put) // is there meanwhile
-	if looked != 2 || len(h.errs) > 0 || len(s.shards.unsynced) > 0 {
-		t.Errorf("looked %d times, want 2; %v; %d still hidden", looked, h.errs, len(s.shards.unsynced))
+	if looked != 2 || len(h.errs) > 0 || hiddenBlobs(s) > 0 {
+		t.Errorf("looked %d times, want 2; %v; %d still hidden", looked, h.errs, hiddenBlobs(s))
 	}
 	wantIntact(t, s, h)
 }
@@ -345,4 +345,12 @@ func wantErrors(t *testing.T, name string, errs []error, failure error, what str
 	case latched && len(errs) < 1, !latched && len(errs) != 1:
 		t.Errorf("%s: %d calls failed: %v", name, len(errs), errs)
 	}
+}
+
+// hiddenBlobs counts the blobs whose names are not durable yet.
+func hiddenBlobs(s *Store) (n int) {
+	for range s.shards.unsynced.Range {
+		n++
+	}
+	return n
 }

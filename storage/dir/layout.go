@@ -129,28 +129,18 @@ type shardSet struct {
 	mu   sync.Mutex
 	made [shards]bool // durably
 
-	newMu    sync.Mutex
-	unsynced map[task.Digest]bool // new names that a power cut may take back
+	unsynced sync.Map // the digests of new names that a power cut may take back
 }
 
 // hide keeps a new blob from everybody until its name is durable: whoever is told that a blob is there may count on it.
 // Looking for it comes after looking for its file, or the file may appear in between.
-func (s *shardSet) hide(d task.Digest) {
-	s.newMu.Lock()
-	defer s.newMu.Unlock()
-	s.unsynced[d] = true
-}
+func (s *shardSet) hide(d task.Digest) { s.unsynced.Store(d, nil) }
 
-func (s *shardSet) show(d task.Digest) {
-	s.newMu.Lock()
-	defer s.newMu.Unlock()
-	delete(s.unsynced, d)
-}
+func (s *shardSet) show(d task.Digest) { s.unsynced.Delete(d) }
 
 func (s *shardSet) hidden(d task.Digest) bool {
-	s.newMu.Lock()
-	defer s.newMu.Unlock()
-	return s.unsynced[d]
+	_, unsynced := s.unsynced.Load(d)
+	return unsynced
 }
 
 // find learns which shards a directory has. It syncs them all: what is in them may come from a process that died before

@@ -121,7 +121,6 @@ func newStore(c Config, d folder.Disk) *Store {
 	s.use.Name = "blob store " + c.Path
 	s.buffers.New = func() any { return new([storage.ChunkSize]byte) }
 	s.usage.quota = c.Quota
-	s.shards.unsynced = map[task.Digest]bool{}
 	return s
 }
 
