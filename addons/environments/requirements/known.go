@@ -3,7 +3,6 @@ package requirements
 import (
 	_ "embed"
 	"sync"
-	"time"
 
 	"github.com/BurntSushi/toml"
 
@@ -19,27 +18,18 @@ type Knowledge struct {
 	GPUBuilds    index.Names `toml:"gpu-builds"`
 	CPUBuilds    index.Names `toml:"cpu-builds"`
 	OtherPythons index.Names `toml:"other-pythons"`
-	BuiltOnNumpy index.Names `toml:"built-on-numpy"`
-
-	OptionalExtensions index.Names `toml:"optional-extensions"`
 
 	WellKnown index.Names `toml:"well-known"`
 
-	MKL            string
-	WithoutMKL     string    `toml:"without-mkl"`
-	ReadyForNumpy2 time.Time `toml:"ready-for-numpy-2"`
-	OptionalGPU    []string  `toml:"optional-gpu"`
-	LargeCompiled  []string  `toml:"large-compiled"`
+	MKL           string
+	WithoutMKL    string   `toml:"without-mkl"`
+	LargeCompiled []string `toml:"large-compiled"`
 
 	PipNames   map[string]string `toml:"pip-names"`
 	CondaNames map[string]string `toml:"conda-names"`
 	Modules    map[string]string
 	Torch      map[string]string
 	Libraries  map[string][]string
-	Metadata   []struct {
-		Name               string
-		Versions, Requires []string
-	}
 }
 
 //go:embed known.toml

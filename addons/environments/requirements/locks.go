@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/sheafgrid/sheaf/addons/environments/index"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -92,8 +91,7 @@ func (p Package) Direct() *File { return cmp.Or(p.Archive, p.Directory, p.VCS) }
 // File is an archive, a directory or a repository in a pylock.toml.
 type File struct {
 	URL, Path, Subdirectory string
-	Commit                  string    `toml:"commit-id"`
-	Uploaded                time.Time `toml:"upload-time"`
+	Commit                  string `toml:"commit-id"`
 	Size                    int64
 	Hashes                  map[string]string
 }

@@ -80,9 +80,6 @@ func (r *reader) add(ctx context.Context, q Requirement, list *[]Requirement) er
 		r.Indexes.Indexes = append(r.Indexes.Indexes, index.Index{Name: q.Index.Name, URL: q.Index.URL, Explicit: true})
 	}
 	before := q.String()
-	if q.Name == "sklearn" && strings.Contains(q.Specifier, "=0.0") || q.Name == "pil" {
-		q.Specifier = "" // these versions mean nothing for the real package
-	}
 	q.Name = cmp.Or(Known().PipNames[q.Name], q.Name)
 	q.Specifier = withoutVariant(q.Specifier)
 	if Known().GPUExtras.Has(strings.Trim(q.Extras, "[]")) && !strings.Contains(q.Extras, ",") {

@@ -43,9 +43,6 @@ func (r *resolver) build(ctx context.Context, python, source, backend string) (w
 	}
 	command.Args = append(command.Args, r.buildArguments()...)
 	_, err = r.box.UV(ctx, r.spec.Indexes, command)
-	if backend == "" && removedFromSetuptools.in(err) {
-		return r.build(ctx, python, source, oldSetuptools)
-	}
 	if err != nil {
 		return wheel, "", err
 	}
@@ -55,9 +52,6 @@ func (r *resolver) build(ctx context.Context, python, source, backend string) (w
 	}
 	return r.storeWheel(filepath.Join(dir, built[0]))
 }
-
-// oldSetuptools still has pkg_resources and the test command, which many old setup.py files import.
-const oldSetuptools = "setuptools<72"
 
 func (r *resolver) storeWheel(path string) (wheel lock.Package, backend string, err error) {
 	files, err := readWheel(path, func(string) bool { return true })

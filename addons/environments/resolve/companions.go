@@ -2,14 +2,12 @@ package resolve
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/addons/environments/index"
 	"github.com/sheafgrid/sheaf/addons/environments/lock"
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
-	"github.com/sheafgrid/sheaf/addons/environments/tools"
 )
 
 // Some Python packages need companions from conda-forge: either a build that takes the wheel's place, or libraries
@@ -57,9 +55,9 @@ func (r *resolver) solveCompanions(ctx context.Context, python string, packages 
 	return conda, err
 }
 
-// useCondaBuild tries conda-forge for a package that could not be built or would not load. If the conda package of that
+// useCondaBuild tries conda-forge for a package that could not be built. If the conda package of that
 // name is something else, it does not provide the distribution, and the failure repeats itself.
-func (r *resolver) useCondaBuild(ctx context.Context, conda condaPackages, name, reason string, failure error) (*lock.Lock, error) {
+func (r *resolver) useCondaBuild(ctx context.Context, conda condaPackages, name string, failure error) (*lock.Lock, error) {
 	spec := strings.TrimSpace(name + " " + r.specifier(name))
 	forbidden := r.needsChecksums() || r.rules.NoIndex || r.format(name) == index.NoBinary
 	if slices.Contains(r.companions, spec) || forbidden || r.usesOtherIndexes() {
@@ -74,50 +72,13 @@ func (r *resolver) useCondaBuild(ctx context.Context, conda condaPackages, name,
 		return nil, err
 	}
 	r.companions = specs
-	r.note("Using %s %s from conda-forge, because %s.", name, conda.version(name), reason)
+	r.note("Using %s %s from conda-forge, because it has no wheel.", name, conda.version(name))
 	return r.addWheels(ctx, conda)
 }
 
 // usesOtherIndexes reports whether a name might stand for a private package, which a public one must not replace.
 func (r *resolver) usesOtherIndexes() bool {
 	return len(r.spec.Indexes.All()) > 0 || len(r.settings.Indexes) > 0
-}
-
-// solveWithOtherTorch handles the releases that conda-forge skipped. It uses PyTorch's own index if the file names it,
-// and otherwise another patch release of the same minor version. As a last resort it leaves out torchaudio, which
-// PyTorch's installation command puts into many files, and which conda-forge lacks before 2.4.
-func (r *resolver) solveWithOtherTorch(ctx context.Context, cause error) (*lock.Lock, error) {
-	if r.spec.TorchIndex {
-		r.useTorchIndex = true
-		l, err := r.solveForBestPython(ctx)
-		if !errors.Is(err, tools.ErrNetwork) {
-			r.note("Using the CPU build of PyTorch from download.pytorch.org.")
-			return l, err
-		}
-		r.useTorchIndex, cause = false, err
-	}
-	written := slices.Clone(r.spec.Pip)
-	var loosened []string
-	for i, q := range r.spec.Pip {
-		if requirements.Known().Torch[q.Name] != "" && strings.HasPrefix(q.Specifier, "==") && strings.Trim(q.Specifier, "=.0123456789") == "" {
-			loosened = append(loosened, q.Name+q.Specifier)
-			r.spec.Pip[i].Specifier = minor(q.Specifier) + ".*"
-		}
-	}
-	if len(loosened) == 0 {
-		return nil, cause
-	}
-	l, err := r.solveForBestPython(ctx)
-	missing, _ := blamed(toolOutput(err))
-	rest := slices.DeleteFunc(written, func(q requirements.Requirement) bool { return q.Name == "torchaudio" })
-	if slices.Contains(missing, "torchaudio") && len(rest) < len(r.spec.Pip) {
-		r.spec.Pip, r.spec.TorchIndex = rest, false
-		l, err = r.solve(ctx)
-		r.note("Left out torchaudio, because conda-forge has no CPU build of that version. If you need it, require a newer PyTorch.")
-		return l, err
-	}
-	r.noteList("Allowed other patch releases, because conda-forge has no CPU build of exactly these", loosened)
-	return l, err
 }
 
 // specifier returns the unconditional limits that the spec puts on a package's version.

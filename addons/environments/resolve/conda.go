@@ -142,23 +142,12 @@ func isInstaller(p condaPackage) bool {
 	return p.Name == "pip" || p.Name == "wheel" || p.Name == "packaging"
 }
 
-const bringsSetuptools index.Names = "3.9.* 3.1[0-2].*" // older Pythons cannot have a recent one
-
-// setuptoolsSpecs keeps that setuptools at a version with pkg_resources, unless the user has chosen one.
-func (r *resolver) setuptoolsSpecs(pythons []string) []string {
-	chosen := slices.ContainsFunc(r.spec.Conda, func(m requirements.Match) bool { return m.Name == "setuptools" })
-	if chosen || !r.spec.NeedsPython || !slices.ContainsFunc(pythons, bringsSetuptools.Has) {
-		return nil
-	}
-	return []string{"setuptools <80"}
-}
-
 // solveEnvironment resolves the base system, Python, the spec's conda packages and some extra ones.
 func (r *resolver) solveEnvironment(ctx context.Context, pythons, extra []string) (condaPackages, error) {
 	pins := newPins(r.spec)
 	choices := pythons[:1]
 	for {
-		specs := slices.Concat(r.options.Base, r.pythonSpecs(choices, pins.anyPatch), r.setuptoolsSpecs(choices), pins.specs(r.settings.Conda), extra)
+		specs := slices.Concat(r.options.Base, r.pythonSpecs(choices, pins.anyPatch), pins.specs(r.settings.Conda), extra)
 		solution, err := r.solveConda(ctx, specs)
 		if err == nil {
 			solution, err = r.avoidMKL(ctx, specs, solution)

@@ -61,10 +61,9 @@ var (
 	noLinuxWheel     = phrases{" has no usable wheels", " have no usable wheels", " has no wheels with a matching", " have no wheels with a matching"}
 	needsOtherPython = phrases{" depends on Python", " requires Python"}
 
-	wrongPython           = phrases{"requested Python version", "matching Python ", "requires Python"}
-	removedFromSetuptools = phrases{"No module named 'pkg_resources", "No module named 'setuptools.", "dash-separated key"}
-	removedFromPython     = phrases{"No module named 'imp'", "No module named 'distutils", "SafeConfigParser", "ImpImporter", "KeyError: '__version__'"}
-	disabledCompiler      = phrases{"false'", `false"`, " false -", "\nfalse -"}
+	wrongPython       = phrases{"requested Python version", "matching Python ", "requires Python"}
+	removedFromPython = phrases{"No module named 'imp'", "No module named 'distutils", "SafeConfigParser", "ImpImporter", "KeyError: '__version__'"}
+	disabledCompiler  = phrases{"false'", `false"`, " false -", "\nfalse -"}
 	// variesWithPython is for a conflict that involves Python's version, a marker, a missing wheel or conda's PyTorch.
 	variesWithPython = phrases{"Python", "python_", "wheels", "torch"}
 )

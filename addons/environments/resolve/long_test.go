@@ -86,7 +86,8 @@ func TestFiles(t *testing.T) {
 	const windowsExport = "channels: [defaults]\r\ndependencies:\r\n- python=3.9.12=h6244533_0\r\n- numpy=1.21.5=py39h7a0a035_1\r\n- numpy-base=1.21.5=py39hca35cd5_1\r\n" +
 		"- six=1.16.99=pyhd3eb1b0_1\r\n- openssl=1.1.1n=h2bbff1b_0\r\n- vc=14.2=h21ff451_1\r\nprefix: C:\\Users\\ada\r\n"
 	for _, c := range [][]string{
-		{"old.txt", "matplotlib==3.3.3", "Using Python 3.9, .* matplotlib", "numpy-1.19"},
+		{"old.txt", "matplotlib==3.3.3", "Using Python 3.9, .* matplotlib"},
+		{"oldnumpy.txt", "matplotlib==3.3.3\nnumpy<1.20", "numpy-1.19"},
 		{"unknown.txt", "sheaf-no-such-package", "sheaf-no-such-package does not exist.*spelling"},
 		{"version.txt", "python==3.13\nsix==99", "six==99 does not exist"},
 		{"conflict.txt", "requests==2.32.3\nidna==2.0", "packages conflict", "idna"},
@@ -95,13 +96,10 @@ func TestFiles(t *testing.T) {
 		{"compiler.txt", "python==3.13\nlru-dict==1.1.6", "has no wheel", "environment.yml"},
 		{"noproject.txt", "-e .", "no pyproject.toml or setup.py"},
 		{"fromconda.txt", "pycosat", `pycosat\S*conda`, "because it has no wheel"},
-		{"oldpandas.txt", "python==3.7\npandas==0.23.4", "pandas-0.23.4", "pytz-"},
 		{"hash.txt", "six==1.16.0 --hash=sha256:" + strings.Repeat("0", 64), "required checksum"},
 		{"torch.txt", "torch", `pytorch-[\d.]+-cpu_generic`, "for the CPU from conda-forge", "!cuda|nvidia", `!torch\S*whl`},
-		{"oldtorch.txt", "torch==2.0.1+cu118", "pytorch-2.0.0-cpu", "other patch releases"},
-		{"oldaudio.txt", "torch==2.0.1+cu118\ntorchvision==0.15.2+cu118\ntorchaudio==2.0.2+cu118", "torchvision-0.15", "Left out torchaudio"},
-		{"oldextension.txt", "torch==2.3.0\ntorchtext==0.18.0", `torchtext 0.18.0 cannot load.*older C\+\+`},
-		{"extension.txt", "python==3.11\ntorchtext==0.18.0", `torchtext-0.18.0\S*conda`, `!torchtext\S*whl`},
+		{"oldtorch.txt", "torch==2.0.1+cu118", "no suitable CPU build of torch==2.0.1", "loosen the version"},
+		{"loosetorch.txt", "torch==2.0.*", "pytorch-2.0.0-cpu"},
 		{"mkltorch.yml", "dependencies: [pytorch, mkl]", "cpu_mkl", "packages use MKL"},
 		{"r.yml", "dependencies: [r-base]", " r-base-", "! python-3"},
 		{"pip.yml", "dependencies: [six=1.16, idna, pip: [requests, six==1.17.0]]", `six-1.17.0\S*whl:six`, `!idna\S*whl`},
@@ -109,24 +107,6 @@ func TestFiles(t *testing.T) {
 		{"windows.yml", windowsExport, "python-3.9.12", "numpy-1.21.5", `six 1.16.0 \(not 1.16.99\)`},
 	} {
 		t.Run(c[0], func(t *testing.T) { newFixture(t).expect(c[0], c[1], c[2:]...) })
-	}
-}
-
-func TestPureWheelReplacesExtension(t *testing.T) {
-	f := newFixture(t)
-	f.options.Python = "3.13"
-	for _, c := range []struct{ tags, want string }{
-		{"cp39-abi3-manylinux1_x86_64", "sheaflab 1 cannot load"},
-		{"py3-none-any", `(?s)sheaflab without its compiled extension.*sheaflab-1-py3-none-any`},
-	} {
-		files := wheelFiles{"sheaflab-1.dist-info/METADATA": []byte("Metadata-Version: 2.1\nName: sheaflab\nVersion: 1\nRequires-Dist: torch\n"), "sheaflab-1.dist-info/RECORD": nil}
-		if c.tags != "py3-none-any" {
-			files["sheaflab/_C.so"] = cudaExtension(t)
-		}
-		wheel, err := files.zip()
-		f.check(err)
-		write(t, f.dir, "sheaflab-1-"+c.tags+".whl", string(wheel))
-		f.expect("r.txt", "-f .\nsheaflab", c.want)
 	}
 }
 
@@ -410,8 +390,4 @@ func TestMachineWithoutTools(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	t.Setenv("MAMBA_EXE", "")
 	f.expect("r.txt", "six", `six\S*whl`)
-}
-
-func TestOldPythonsHavePkgResources(t *testing.T) {
-	newFixture(t).expect("environment.yml", "dependencies: [python=3.11]", "setuptools-7")
 }

@@ -38,9 +38,6 @@ func (r *resolver) buildProjects(ctx context.Context, list []requirements.Requir
 			return err
 		}
 		p, err := r.project(ctx, minor(pythons[0]), q)
-		if removedFromPython.in(err) {
-			p, err = r.project(ctx, lastWithDistutils, q)
-		}
 		if err != nil {
 			return err
 		}
@@ -49,9 +46,6 @@ func (r *resolver) buildProjects(ctx context.Context, list []requirements.Requir
 	}
 	return nil
 }
-
-// lastWithDistutils is the last version of Python with the modules that old setup.py files use.
-const lastWithDistutils = "3.11"
 
 // directWheel returns the wheel for a package that uv found at a path or URL.
 func (r *resolver) directWheel(ctx context.Context, python, name string, f requirements.File) (lock.Package, error) {

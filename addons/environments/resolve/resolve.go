@@ -131,8 +131,10 @@ func (r *resolver) solve(ctx context.Context) (*lock.Lock, error) {
 		r.spec.Constraints = written
 		l, err = r.solveForBestPython(ctx)
 	}
-	if about(err).noTorch {
-		l, err = r.solveWithOtherTorch(ctx, err)
+	if about(err).noTorch && r.spec.TorchIndex {
+		r.useTorchIndex = true
+		l, err = r.solveForBestPython(ctx)
+		r.note("Using the CPU build of PyTorch from download.pytorch.org.")
 	}
 	if err != nil {
 		return nil, err

@@ -1,10 +1,6 @@
 package resolve
 
 import (
-	"archive/zip"
-	"bytes"
-	"debug/elf"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -17,7 +13,6 @@ import (
 	"github.com/sheafgrid/sheaf/addons/environments/lock"
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/addons/environments/tools"
-	"github.com/sheafgrid/sheaf/lab/slow"
 )
 
 func write(t *testing.T, dir, name, text string) string {
@@ -132,73 +127,4 @@ func TestWheelRank(t *testing.T) {
 		}
 		last = rank
 	}
-}
-
-// cudaExtension returns the library of an extension that needs PyTorch's libraries for CUDA.
-func cudaExtension(t *testing.T) []byte {
-	const needed = "libtorch_cuda.so\x00"
-	var library bytes.Buffer
-	for _, part := range []any{
-		elf.Header64{Ident: [16]byte{0x7f, 'E', 'L', 'F', 2, 1, 1}, Version: 1, Shoff: 64, Shentsize: 64, Shnum: 3},
-		[]elf.Section64{{}, {Type: uint32(elf.SHT_DYNAMIC), Off: 256, Size: 16, Link: 2}, {Type: uint32(elf.SHT_STRTAB), Off: 272, Size: uint64(len(needed))}},
-		elf.Dyn64{Tag: int64(elf.DT_NEEDED)},
-		[]byte(needed),
-	} {
-		if err := binary.Write(&library, binary.LittleEndian, part); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return library.Bytes()
-}
-
-func TestOptionalExtensionsAreKept(t *testing.T) {
-	content, err := wheelFiles{"a/_C.so": cudaExtension(t), "a-1.dist-info/METADATA": []byte("Requires-Dist: torch"), "a-1.dist-info/RECORD": nil}.zip()
-	if err != nil {
-		t.Fatal(err)
-	}
-	const file = "a-1-cp39-abi3-manylinux1_x86_64.whl"
-	r := resolver{box: &tools.Box{Dir: t.TempDir()}}
-	for name, want := range map[string]bool{"torch-scatter": true, "xformers": false} {
-		err := r.checkExtensions(t.Context(), lock.Package{Name: name, File: file, Location: write(t, t.TempDir(), file, string(content))})
-		if refused := errors.Is(err, errExtension); refused != want || !refused && err != nil {
-			t.Errorf("%s: got %v", name, err)
-		}
-	}
-}
-
-func TestLargeExtensionsAreCheckedToTheirEnd(t *testing.T) {
-	slow.Test(t)
-	const gap, shoffAt = 600 << 20, 40
-	small := cudaExtension(t)
-	binary.LittleEndian.PutUint64(small[shoffAt:], uint64(len(small)+gap)) // the section headers are repeated there
-	var content bytes.Buffer
-	wheel := zip.NewWriter(&content)
-	for name, parts := range map[string][][]byte{
-		"a/_C.so":                slices.Concat([][]byte{small}, slices.Repeat([][]byte{make([]byte, 1<<20)}, gap>>20), [][]byte{small[64:]}),
-		"a-1.dist-info/METADATA": {[]byte("Requires-Dist: torch")},
-		"a-1.dist-info/RECORD":   nil,
-	} {
-		w, _ := wheel.Create(name) // writing to memory cannot fail
-		for _, part := range parts {
-			_, _ = w.Write(part)
-		}
-	}
-	if err := wheel.Close(); err != nil {
-		t.Fatal(err)
-	}
-	const file = "a-1-cp39-abi3-manylinux1_x86_64.whl"
-	r := resolver{box: &tools.Box{Dir: t.TempDir()}}
-	err := r.checkExtensions(t.Context(), lock.Package{Name: "a", File: file, Location: write(t, t.TempDir(), file, content.String())})
-	if !errors.Is(err, errExtension) {
-		t.Errorf("got %v", err)
-	}
-}
-
-func FuzzTorchMismatch(f *testing.F) {
-	f.Add([]byte("\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 57)))
-	f.Fuzz(func(t *testing.T, library []byte) {
-		if torchMismatch(bytes.NewReader(library)) != "" && !bytes.HasPrefix(library, []byte("\x7fELF")) {
-			t.Error("blamed a file that is not a library")
-		}
-	})
 }

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/BurntSushi/toml"
 
@@ -30,8 +29,6 @@ type query struct {
 
 	fromSource []string // packages whose source archives uv must choose, but not run; see solveVerified
 	metadata   []table  // for the versions of those that have been built
-
-	numpyBefore time.Time // see withPeriodNumpy
 }
 
 // table is a TOML table.
@@ -54,7 +51,7 @@ func (r *resolver) compile(ctx context.Context, q query) ([]requirements.Package
 	}
 	command.AddFile("--constraints=", "constraints.txt", r.lines(constraints))
 	command.AddFile("--overrides=", "overrides.txt", r.lines(r.spec.Overrides))
-	command.AddFile("--excludes=", "excludes.txt", strings.Join(slices.Concat(q.without, requirements.Known().OptionalGPU), "\n"))
+	command.AddFile("--excludes=", "excludes.txt", strings.Join(q.without, "\n"))
 	command.Args = append(command.Args, r.rules.Arguments...)
 	if r.rules.NoDeps {
 		command.Args = append(command.Args, "--no-deps")
@@ -79,11 +76,6 @@ func (r *resolver) archives() string {
 // assumedMetadata returns the dependencies that uv should assume instead of looking at the packages.
 func (r *resolver) assumedMetadata(q query) []table {
 	all := slices.Clone(q.metadata)
-	for _, m := range requirements.Known().Metadata {
-		for _, version := range m.Versions {
-			all = append(all, table{"name": m.Name, "version": version, "requires-dist": m.Requires})
-		}
-	}
 	for _, name := range q.fromSource {
 		all = append(all, table{"name": name})
 	}
@@ -117,9 +109,6 @@ func (r *resolver) runCompile(ctx context.Context, q query, command tools.Comman
 	if r.spec.Prereleases {
 		args = append(args, "--prerelease=allow")
 	}
-	if !q.numpyBefore.IsZero() {
-		args = append(args, "--exclude-newer-package=numpy="+q.numpyBefore.Format(time.RFC3339))
-	}
 	if r.useTorchIndex {
 		args = append(args, "--torch-backend=cpu")
 	}
@@ -131,10 +120,6 @@ func (r *resolver) runCompile(ctx context.Context, q query, command tools.Comman
 	settings := r.spec.Indexes
 	settings.Add(index.Python{Options: table{"dependency-metadata": r.assumedMetadata(q)}})
 	_, err = r.box.UV(ctx, settings, command)
-	if removedFromSetuptools.in(err) {
-		command.AddFile("--build-constraints=", "backend.txt", oldSetuptools)
-		_, err = r.box.UV(ctx, settings, command)
-	}
 	if err != nil {
 		return nil, pipError(err, q.python)
 	}

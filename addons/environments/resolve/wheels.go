@@ -27,7 +27,7 @@ func (r *resolver) addWheels(ctx context.Context, conda condaPackages) (*lock.Lo
 	l := conda.lock()
 	packages, err := r.solveOnTop(ctx, l.Python, installed)
 	if name := about(err).unbuilt; name != "" {
-		return r.useCondaBuild(ctx, conda, name, "it has no wheel", err)
+		return r.useCondaBuild(ctx, conda, name, err)
 	}
 	if err != nil {
 		return nil, err
@@ -50,16 +50,6 @@ func (r *resolver) addWheels(ctx context.Context, conda condaPackages) (*lock.Lo
 			continue
 		}
 		wheel, err := r.wheelFor(ctx, l.Python, p)
-		if err == nil && conda.version("pytorch") != "" && r.projects["torch"].source == "" {
-			err = r.checkExtensions(ctx, wheel)
-		}
-		if errors.Is(err, errExtension) && p.Direct() == nil {
-			fromConda, condaErr := r.useCondaBuild(ctx, conda, p.Name, "its wheel would not load with that PyTorch", err)
-			if !errors.Is(condaErr, err) {
-				return fromConda, condaErr
-			}
-			wheel, err = r.withoutExtension(ctx, p, err)
-		}
 		if err != nil {
 			return nil, err
 		}
@@ -103,14 +93,10 @@ func (r *resolver) solveWithSources(ctx context.Context, python string, provided
 	if err != nil {
 		return nil, err
 	}
-	d, err = r.withPeriodNumpy(ctx, d)
-	if err != nil {
-		return nil, err
-	}
 	if r.restricted() {
 		return r.solveVerified(ctx, d)
 	}
-	q := query{python: python, provided: d.provided, numpyBefore: d.numpyBefore, sources: true, compiled: slices.Clone(requirements.Known().LargeCompiled)}
+	q := query{python: python, provided: provided, sources: true, compiled: slices.Clone(requirements.Known().LargeCompiled)}
 	for _, f := range r.rules.Formats {
 		if name := requirements.Normalize(f.Package); packageName.MatchString(name) && r.checkBuild(name) != nil {
 			q.compiled = append(q.compiled, name)
