@@ -56,7 +56,8 @@ func (r *reader) omits(name string, pinned bool) bool {
 
 // add appends a requirement to a list, after adapting it to Linux without a GPU.
 func (r *reader) add(ctx context.Context, q Requirement, list *[]Requirement) error {
-	if index.IsRemote(q.Source) || fsutil.Exists(q.Source) {
+	conditional := q.Source != "" && q.Marker != "" // the path may exist only on the systems that the marker selects
+	if index.IsRemote(q.Source) || fsutil.Exists(q.Source) || conditional {
 		*list = append(*list, q)
 		return r.localDependencies(ctx, q.Source, q.Extras)
 	}

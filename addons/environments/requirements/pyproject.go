@@ -45,7 +45,7 @@ type uvTable struct {
 	Sources     map[string]any
 	Workspace   *struct{ Members, Exclude []string }
 	Constraints []string `toml:"constraint-dependencies"`
-	Overrides   []string `toml:"override-dependencies"`
+	Overrides   []any    `toml:"override-dependencies"`
 
 	index.UV `toml:"-"` // the whole table, or nil if there is none
 }
@@ -59,6 +59,18 @@ func (u *uvTable) UnmarshalTOML(value any) error {
 		return err
 	}
 	return toml.Unmarshal(text, (*fields)(u))
+}
+
+// splitOverrides separates the plain requirements from the other entries, such as those for one package's dependencies.
+func (u uvTable) splitOverrides() (lines []string, others []any) {
+	for _, entry := range u.Overrides {
+		if line, ok := entry.(string); ok {
+			lines = append(lines, line)
+		} else {
+			others = append(others, entry)
+		}
+	}
+	return lines, others
 }
 
 // table is a TOML table that describes one dependency.
@@ -90,7 +102,7 @@ func tables(value any) (all []table) {
 
 // source returns the path or URL that a table names, in pip's syntax, or "". uv and Poetry use the same keys.
 func (t table) source(dir string) string {
-	source := cmp.Or(t.text("url"), index.Locate(dir, t.text("path")))
+	source := cmp.Or(t.text("url"), index.Locate(dir, cmp.Or(t.text("path"), t.text("file"))))
 	if git := strings.TrimPrefix(t.text("git"), "git+"); git != "" {
 		if !index.IsRemote(git) {
 			git = "ssh://" + strings.Replace(git, ":", "/", 1)
@@ -138,7 +150,7 @@ func (r *reader) pyproject(ctx context.Context, text string) error {
 	case !listed && p.Tool.Pixi != nil:
 		return errors.New("the dependencies under [tool.pixi] are not supported; " + pixiRemedy)
 	case !listed && p.name() == "":
-		return errors.New("no dependencies are listed; add them under [project], or name a requirements.txt instead")
+		r.note("%s lists no dependencies under [project]. Sheaf does not install dependency groups, or a whole workspace.", r.Path)
 	case p.BuildSystem != nil && cmp.Or(p.Tool.UV.Package, p.Tool.Poetry.PackageMode) == nil:
 		r.note("Installing only the dependencies in %s. To install the project's own modules too, set package = true under [tool.uv].", r.Path)
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 )
 
-var pythonClause = lazyregexp.New(`^(==|[~!<>]=|[<>])(\d{1,3}(?:\.\d{1,3}){0,2})(\.\*)?(?:\.?(?:a|b|rc|dev)\d*)?$`)
+var pythonClause = lazyregexp.New(`^(==|[~!<>]=|[<>])v?(\d{1,3}(?:\.\d{1,3}){0,2})(\.\*)?(?:\.?(?:a|b|rc|dev)\d*)?$`)
 
 // requirePython narrows the allowed versions of Python. People who write ==3.9 mean any 3.9.
 func (s *Spec) requirePython(specifier string) error {
 	s.NeedsPython = true
 	for clause := range strings.FieldsFuncSeq(withoutSpaces(specifier), func(r rune) bool { return r == ',' }) {
-		m := pythonClause.FindStringSubmatch(clause)
+		m := pythonClause.FindStringSubmatch(strings.Replace(clause, "===", "==", 1))
 		if m == nil {
 			return fmt.Errorf("%s is not a valid range of Python versions; write it like >=3.11,<3.14", quote(specifier))
 		}

@@ -37,11 +37,11 @@ func (q Requirement) String() string {
 const (
 	namePattern   = `[A-Za-z0-9](?:[\w.-]*[A-Za-z0-9])?`
 	extrasPattern = `\[[\w\s,.-]*\]`
-	clausePattern = `(?:===?|[~!<>]=|[<>])\s*v?\d[\w.*+!-]*`
+	clausePattern = `(?:===\s*|(?:[~!<>=]=|[<>])\s*[vV]?\d)[\w.*+!-]*`
 )
 
 var (
-	byVersion  = lazyregexp.New(`^(` + namePattern + `)\s*(` + extrasPattern + `)?\s*\(?(` + clausePattern + `(?:\s*,\s*` + clausePattern + `)*)?,?\)?$`)
+	byVersion  = lazyregexp.New(`^(` + namePattern + `)\s*(` + extrasPattern + `)?\s*\(?\s*(` + clausePattern + `(?:\s*,\s*` + clausePattern + `)*)?[\s,]*\)?$`)
 	bySource   = lazyregexp.New(`^(` + namePattern + `)\s*(` + extrasPattern + `)?\s*@\s*(.+)$`)
 	sourceSign = lazyregexp.New(`^[.~]|^file:|^\S*[/\\]|\.(whl|zip|tar\.gz)(\[.*)?$`)
 	// markerAfterURL matches a marker whose semicolon is beside a space or before a comparison.

@@ -155,6 +155,13 @@ var formats = map[string]struct{ files, want []string }{
 		[]string{"r.txt", "-e .", "pyproject.toml", "project={dependencies=['a; os_name==\"nt\"'],optional-dependencies.gpu=['b']}\ntool.poetry.dependencies={a.path='a',b.source='lab'}", "a/x", ""},
 		[]string{`pip[. a @ ./a ; os_name=="nt"]`},
 	},
+	"only settings for tools": {[]string{"pyproject.toml", "[tool.ruff]"}, []string{"pip[]", "no dependencies"}},
+	"rarer forms of PEP 508": {
+		[]string{"pyproject.toml", "project={requires-python='===3.12.1',dependencies=['a ( >=1 , <2 )','b===nightly','c>=V1 ,','d ()']}"},
+		[]string{"pip[a>=1,<2 b===nightly c>=V1 d]", "python[==3.12.1]"},
+	},
+	"Hatch's parent directory": {[]string{"app/pyproject.toml", "project.dependencies=['a @ {root:parent:uri}/a']", "a/x", ""}, []string{"pip[a @ ./a]"}},
+	"Poetry's file":            {[]string{"pyproject.toml", "tool.poetry.dependencies.a.file='a.whl'", "a.whl", ""}, []string{"pip[a @ ./a.whl]"}},
 	"package with another name": {
 		[]string{"pyproject.toml", "build-system={}\nproject.name='lab-server'\ntool.hatch.build.targets.wheel.packages=['lab']"},
 		[]string{"pip[lab-server @ .]"},
@@ -208,7 +215,6 @@ func TestErrors(t *testing.T) {
 		{"s.py", "print(1)", ErrNoHeader.Error()},
 		{"s.py", "# /// script\nprint(1)", "not closed"},
 		{"s.py", "\n# /// script\n# dependencies = [a]\n# ///", "line 3"},
-		{"pyproject.toml", "[tool.ruff]", "no dependencies"},
 		{"pyproject.toml", "project.dependencies=['a']\ntool.uv.sources.a.workspace=true", "a is not a member"},
 		{"e.yml", "program: x", "expected a conda environment"},
 		{"e.yml", "dependencies:\n- --offline", "line 2"},

@@ -48,10 +48,14 @@ func (r *reader) dependencies(ctx context.Context, p *pyproject, locks ...string
 		r.Indexes.Options = settings.Options // the workspace's root decides
 		delete(settings.Options, "constraint-dependencies")
 		delete(settings.Options, "override-dependencies")
+		lines, others := uv.splitOverrides()
+		if len(others) > 0 { // for uv to read
+			settings.Options["override-dependencies"] = others
+		}
 		for _, line := range uv.Constraints {
 			err = errors.Join(err, r.require(ctx, level.dir, line, nil, &r.Constraints))
 		}
-		overrides, parseErr := r.withSources(ctx, level, uv.Overrides, "")
+		overrides, parseErr := r.withSources(ctx, level, lines, "")
 		err = errors.Join(err, parseErr, r.addAll(ctx, overrides, &r.Overrides))
 	}
 	poetry := p.Tool.Poetry
@@ -80,7 +84,7 @@ func (r *reader) addAll(ctx context.Context, all []Requirement, list *[]Requirem
 }
 
 // projectRoot replaces the placeholders that Hatch and PDM use for the project's directory.
-var projectRoot = strings.NewReplacer("{root:uri}", ".", "file:///${PROJECT_ROOT}", ".")
+var projectRoot = strings.NewReplacer("{root:uri}", ".", "{root:parent:uri}", "..", "file:///${PROJECT_ROOT}", ".")
 
 // withSources parses dependencies. After each, it adds a requirement for every source that the dependency has.
 func (r *reader) withSources(ctx context.Context, p *pyproject, lines []string, extras string) ([]Requirement, error) {
@@ -102,10 +106,12 @@ func (r *reader) withSources(ctx context.Context, p *pyproject, lines []string, 
 			}
 			source := t.source(dir)
 			if t["workspace"] == true {
-				source, err = r.member(ctx, p, q.Name)
-				if err != nil {
-					return nil, err
-				}
+				source, err = r.member(ctx, cmp.Or(p.root, p).dir, q.Name)
+			} else if root := t.text("workspace"); root != "" {
+				source, err = r.member(ctx, index.Locate(dir, root), q.Name)
+			}
+			if err != nil {
+				return nil, err
 			}
 			list = append(list, Requirement{Name: q.Name, Extras: q.Extras, Marker: allOf(q.Marker, t.text("marker")), Source: source, Index: index.Find(indexes, t.text("index"))})
 		}
@@ -121,6 +127,9 @@ func (p *pyproject) sources(name string) (entries []table, dir string) {
 				return tables(value), level.dir
 			}
 		}
+	}
+	if name != "" && name == Normalize(p.name()) { // a project may depend on its own extras
+		return []table{{"path": "."}}, p.dir
 	}
 	return nil, ""
 }

@@ -62,9 +62,13 @@ func (p *pyproject) levels() []*pyproject {
 	return []*pyproject{p, p.root}
 }
 
-// member returns the directory of a package in a project's workspace.
-func (r *reader) member(ctx context.Context, p *pyproject, name string) (string, error) {
-	for _, file := range cmp.Or(p.root, p).members {
+// member returns the directory of a package in the workspace whose root is in dir.
+func (r *reader) member(ctx context.Context, dir, name string) (string, error) {
+	root, err := r.readProject(ctx, dir)
+	if err != nil {
+		return "", err
+	}
+	for _, file := range root.members {
 		other, err := r.readProject(ctx, filepath.Dir(file))
 		if err != nil || Normalize(other.name()) == name {
 			return filepath.Dir(file), err

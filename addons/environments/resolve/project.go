@@ -30,7 +30,7 @@ const archiveName index.Names = "*.whl *.zip *.tar.gz"
 // buildProjects prepares the wheels for direct requirements, whose dependencies are unknown until then.
 func (r *resolver) buildProjects(ctx context.Context, list []requirements.Requirement) error {
 	for i, q := range list {
-		if q.Source == "" || q.Marker != "" && index.IsRemote(q.Source) { // uv decides whether the marker applies
+		if q.Source == "" || q.Marker != "" && !fsutil.Exists(q.Source) { // uv decides whether the marker applies
 			continue
 		}
 		pythons, err := r.allowedPythons()
