@@ -37,12 +37,11 @@ type Facts struct {
 	Models    []string // that it loads from the Hugging Face Hub; "" stands for those whose names are known only at run time
 	Names     string   // all names in the code, in lower case
 
-	Native        bool // it may need more than its imports show, or compute differently in WebAssembly
-	UsesParent    bool // it seems to name a directory above its own, or above the current one
-	ChangesPath   bool // it may change where Python looks for modules
-	UsesPath      bool // it mentions sys.path
-	InsertsPath   bool // it calls sys.path.insert
-	ReliesOnSteps bool // it defines a steps() generator, and leaves calling it to the runtime
+	Native      bool // it may need more than its imports show, or compute differently in WebAssembly
+	UsesParent  bool // it seems to name a directory above its own, or above the current one
+	ChangesPath bool // it may change where Python looks for modules
+	UsesPath    bool // it mentions sys.path
+	InsertsPath bool // it calls sys.path.insert
 
 	Warnings struct{ Native, WebAssembly []string }
 	Hazards  map[string]Place // the first place for each of the kinds in package pins, for "budget", a loop that runs for a given time, and for "date", a use of today's date

@@ -60,9 +60,6 @@ func (t Tools) read(ctx context.Context, file, root, name string, provided []str
 	return s, err
 }
 
-// NeedsNumba reports whether every run imports numba, for which the runtime has only a stand-in.
-func (s *Script) NeedsNumba() bool { return s.Needs("numba") }
-
 // Needs reports whether the script imports a module without any condition.
 func (s *Script) Needs(module string) bool {
 	return slices.Contains(s.Imports, Import{module, true}) || slices.Contains(s.Needed, module)

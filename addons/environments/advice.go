@@ -14,28 +14,27 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/addons/cpython"
+	"github.com/sheafgrid/sheaf/addons/environments/index"
 	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 )
 
-// nativeOnly lists the standard library's modules that are not in cpython.Portable.
-const nativeOnly = `aifc antigravity asynchat asyncio asyncore audioop bdb cProfile cgi cgitb chunk code codeop compileall
-	crypt ctypes curses dbm ensurepip faulthandler fcntl ftplib genericpath grp http idlelib imaplib imghdr imp importlib
-	lib2to3 lzma mailbox mailcap mmap modulefinder msilib msvcrt netrc nis nntplib nt ntpath nturl2path opcode ossaudiodev
-	pickletools pipes pkgutil plistlib poplib posix profile pstats pty pwd py_compile pyclbr pydoc pyexpat quopri readline
-	resource rlcompleter runpy sched select selectors shelve signal site smtpd smtplib sndhdr socket socketserver spwd
-	sqlite3 sre_compile sre_constants sre_parse ssl stringprep subprocess sunau symtable sysconfig syslog tabnanny
-	telnetlib termios this threading tkinter trace tracemalloc tty turtle urllib uu venv webbrowser winreg winsound
-	wsgiref xdrlib xmlrpc zipapp zipimport zoneinfo`
+// otherStandard has the standard library's modules that neither cpython.Portable nor known.toml lists.
+const otherStandard index.Names = "antigravity cProfile chunk nt this zoneinfo"
 
 // Distribution returns the likely name of the package that provides a module, or "" for the standard library.
 func Distribution(module string) string {
-	standard := slices.Contains(cpython.Portable, module) || slices.Contains(strings.Fields(nativeOnly), module)
+	known := requirements.Known()
+	if known.Modules[module] != "" {
+		return known.Modules[module]
+	}
+	name := strings.ReplaceAll(module, "_", "-")
+	standard := known.Standard.Has(name) || slices.Contains(cpython.Portable, module) || otherStandard.Has(module)
 	if standard && module != "numpy" || strings.HasPrefix(module, "_") {
 		return ""
 	}
-	return cmp.Or(requirements.Known().Modules[module], strings.ReplaceAll(strings.ToLower(module), "_", "-"))
+	return strings.ToLower(name)
 }
 
 // IsWellKnown reports whether a module's name reliably identifies a public package.
@@ -78,36 +77,30 @@ func listsPackages(file string) bool {
 	return err == nil && (filepath.Base(file) != "pyproject.toml" || bytes.Contains(text, []byte("dependencies")))
 }
 
-// SourceDirs returns each of dirs, followed by its usual directories for source code.
-func SourceDirs(dirs ...string) (all []string) {
-	for _, dir := range dirs {
-		all = append(all, dir, filepath.Join(dir, "src"), filepath.Join(dir, "lib"))
-	}
-	return all
-}
-
-// FindLocal returns the path of a module that exists as code in the SourceDirs of dirs, or "".
-func FindLocal(module string, dirs ...string) string {
+// findLocal returns the path of a module that exists as code in one of dirs, or in its src or lib, or else "".
+func findLocal(module string, dirs ...string) string {
 	if module == "" {
 		return ""
 	}
-	for _, dir := range SourceDirs(dirs...) {
-		local := filepath.Join(dir, module)
-		code, _ := fs.Glob(os.DirFS(local), "*.py") // the patterns are valid
-		deeper, _ := fs.Glob(os.DirFS(local), "*/__init__.py")
-		if fsutil.Exists(local + ".py") {
-			return local + ".py"
-		} else if len(code)+len(deeper) > 0 {
-			return local
+	for _, dir := range dirs {
+		for _, sub := range []string{".", "src", "lib"} {
+			local := filepath.Join(dir, sub, module)
+			code, _ := fs.Glob(os.DirFS(local), "*.py") // the patterns are valid
+			deeper, _ := fs.Glob(os.DirFS(local), "*/__init__.py")
+			if fsutil.Exists(local + ".py") {
+				return local + ".py"
+			} else if len(code)+len(deeper) > 0 {
+				return local
+			}
 		}
 	}
 	return ""
 }
 
-// LocalAdvice says what to do about a missing module that FindLocal finds in dirs or in the current directory, or returns
+// LocalAdvice says what to do about a missing module that findLocal finds in dirs or in the current directory, or returns
 // "". A public package of the same name could be anything.
 func LocalAdvice(module string, dirs ...string) string {
-	local := FindLocal(module, append(slices.Clip(dirs), ".")...)
+	local := findLocal(module, append(slices.Clip(dirs), ".")...)
 	if local == "" {
 		return ""
 	}

@@ -82,7 +82,8 @@ func TestReliesOnSteps(t *testing.T) {
 		"def steps(): return 3":                     false,
 	} {
 		script := read(t, source)
-		if got := script.ReliesOnSteps; got != want {
+		got := strings.Contains(strings.Join(script.Warnings.Native, "\n"), "steps() is not run automatically")
+		if got != want {
 			t.Errorf("%q: got %v, want %v", source, got, want)
 		}
 	}

@@ -277,7 +277,6 @@ def describe(sources: list[Source]) -> dict[str, object]:
         "ChangesPath": "addsitedir" in calls or not names.isdisjoint(("sys.path", "sys.modules", "sys.meta_path")),
         "UsesPath": "sys.path" in names,
         "InsertsPath": "sys.path.insert" in names,
-        "ReliesOnSteps": relies_on_steps(sources[-1]),
         "Warnings": warnings(sources, names, calls, places.get("elapsed", {})),
         "Variables": [variable for source in sources for variable in variables(source)],
         "Hazards": places,

@@ -55,8 +55,8 @@ func (r *resolver) solveCompanions(ctx context.Context, python string, packages 
 	return conda, err
 }
 
-// useCondaBuild tries conda-forge for a package that could not be built. If the conda package of that
-// name is something else, it does not provide the distribution, and the failure repeats itself.
+// useCondaBuild tries conda-forge for a package that could not be built. If the conda package of that name is something
+// else, it does not provide the distribution, and the failure repeats itself.
 func (r *resolver) useCondaBuild(ctx context.Context, conda condaPackages, name string, failure error) (*lock.Lock, error) {
 	spec := strings.TrimSpace(name + " " + r.specifier(name))
 	forbidden := r.needsChecksums() || r.rules.NoIndex || r.format(name) == index.NoBinary

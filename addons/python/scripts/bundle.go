@@ -135,7 +135,7 @@ func (j *Job) checkWebAssembly(ctx context.Context, p software.Program, runtime 
 		return nil, j.Reject(p.Key, software.ErrProgram, texts...)
 	}
 	warnings = slices.Clip(script.Warnings.WebAssembly)
-	if script.NeedsNumba() && !slices.Contains(provided, "numba") {
+	if script.Needs("numba") && !slices.Contains(provided, "numba") {
 		warnings = append(warnings, script.Name+": numba's functions run as plain Python in WebAssembly, "+
 			"and their random numbers and rounding may differ. Compiling them is much faster: use --requirements, or --with numba.")
 	}

@@ -86,7 +86,7 @@ func (j *Job) chooseByHeader(ctx context.Context, tryWebAssembly func(context.Co
 		return nil, nil
 	}
 	spec, err := environments.RequirementsOf(ctx, &j.Job)
-	if err == nil && (j.needsListedPackage(spec, script) || script.NeedsNumba() && !j.Provides("numba.py")) {
+	if err == nil && (j.needsListedPackage(spec, script) || script.Needs("numba") && !j.Provides("numba.py")) {
 		return spec, nil
 	}
 	rejected := tryWebAssembly(ctx)
