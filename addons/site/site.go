@@ -54,12 +54,11 @@ func New(cfg Config) *Site {
 	s := &Site{Config: cfg, retrying: make(turns, 1), tables: tables{making: make(turns, 1), drawing: make(turns, 1)}}
 	s.tables.kept.Capacity, s.codes.issued.Capacity = tablesKept, maxCodes
 	s.summary.Reader, s.summary.Log = cfg.Views, cfg.Log
-	s.live = newFeed(s.event)
-	s.live.oneEach = s.membersOnly
+	s.live = newFeed(s.event, s.membersOnly)
 	return s
 }
 
-// Run updates the live figures until ctx ends.
+// Run waits until ctx ends, and then disconnects the viewers of the live figures.
 func (s *Site) Run(ctx context.Context) error { return s.live.run(ctx) }
 
 // Routes returns the site's handlers.
