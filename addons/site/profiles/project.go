@@ -63,18 +63,12 @@ func editProject(a *app, server *cli.ServerFlags, change protocol.SetProjectProf
 	}
 	s, err := connect(a)
 	if err == nil && edits {
-		err = SetProject(a, s, change)
+		_, err = s.Call(a.Context, protocol.PurposeSetProjectProfile, change)
 	}
 	if err != nil {
 		return err
 	}
 	return showProject(a, s, change.Project)
-}
-
-// SetProject changes a project's profile.
-func SetProject(a *app, s *cli.Session, change protocol.SetProjectProfile) error {
-	_, err := s.Call(a.Context, protocol.PurposeSetProjectProfile, change)
-	return err
 }
 
 func showProject(a *app, s *cli.Session, name string) error {

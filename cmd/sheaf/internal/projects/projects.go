@@ -39,7 +39,7 @@ func (c *createCommand) Run(a *terminal.Terminal) error {
 		return err
 	}
 	if c.Title != nil || c.People != nil {
-		err = profiles.SetProject(a, s, protocol.SetProjectProfile{Project: c.Name, Title: c.Title, People: c.People})
+		_, err = s.Call(a.Context, protocol.PurposeSetProjectProfile, protocol.SetProjectProfile{Project: c.Name, Title: c.Title, People: c.People})
 		if err != nil {
 			return fmt.Errorf("you own project %s, but its title and people were not saved: %w", c.Name, err)
 		}
