@@ -68,10 +68,7 @@ func (v choice) flops() float64 {
 }
 
 func (v choice) write(x *writer, bases []string) {
-	x.open("app")
-	x.text("name", v.app.Name)
-	x.text("user_friendly_name", label(cmp.Or(v.app.Title, v.app.Name), maxLabelBytes))
-	x.close("app")
+	app{v.app.Name, label(cmp.Or(v.app.Title, v.app.Name), maxLabelBytes)}.write(x)
 	for _, f := range v.Files {
 		writeProgram(x, &f.Signed, bases)
 	}
@@ -94,12 +91,7 @@ func (v choice) write(x *writer, bases []string) {
 	}
 	x.flagIf(v.Wrapper, "is_wrapper")
 	for _, f := range v.Files {
-		x.open("file_ref")
-		x.text("file_name", f.File)
-		x.text("open_name", f.OpenName)
-		x.flagIf(f.Main, "main_program")
-		x.flagIf(f.Copy, "copy_file")
-		x.close("file_ref")
+		fileRef{name: f.File, openName: f.OpenName, main: f.Main, copied: f.Copy}.write(x)
 	}
 	x.close("app_version")
 }
@@ -124,16 +116,8 @@ func (j *appJob) commandLine() string {
 	return strings.Join(args, " ")
 }
 
-// Inputs and outputs are real files in the slot, as they are in the sandbox. That suits every program.
-func (x *writer) copiedFile(name, openName string, optional bool) {
-	x.open("file_ref")
-	x.text("file_name", name)
-	x.text("open_name", openName)
-	x.flag("copy_file")
-	x.flagIf(optional, "optional")
-	x.close("file_ref")
-}
-
+// writeWorkunit writes what a job reads. Inputs and outputs are real files in the slot, as they are in the sandbox. That
+// suits every program.
 func (j *appJob) writeWorkunit(x *writer, name string) {
 	limits := j.Task.Limits
 	disk := int64(limits.Output + j.Task.Setup.Space().Scratch)
@@ -142,14 +126,11 @@ func (j *appJob) writeWorkunit(x *writer, name string) {
 	x.text("app_name", j.version.app.Name)
 	x.text("command_line", j.commandLine())
 	for _, in := range j.Task.Inputs {
-		x.copiedFile(in.Digest.String(), in.Path, false)
+		fileRef{name: in.Digest.String(), openName: in.Path, copied: true}.write(x)
 		disk += in.Length
 	}
 	for _, dir := range j.Task.Setup.OrZero().Dirs { // the client creates a directory only for a file in it
-		x.open("file_ref")
-		x.text("file_name", j.version.Files[0].File)
-		x.text("open_name", dir+"/.keep")
-		x.close("file_ref")
+		fileRef{name: j.version.Files[0].File, openName: dir + "/.keep"}.write(x)
 	}
 	for _, f := range j.version.Files {
 		disk += f.Size
@@ -169,7 +150,7 @@ func (j *appJob) writeResult(x *writer, name, ticket string, bases []string, now
 	beginResult(x, name, now+task.Millis(j.DeadlineMillis))
 	j.version.writeIdentity(x)
 	for k, file := range files {
-		x.copiedFile(outputName(name, k), file, true)
+		fileRef{name: outputName(name, k), openName: file, copied: true, optional: true}.write(x)
 	}
 	x.close("result")
 }

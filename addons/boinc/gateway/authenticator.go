@@ -15,12 +15,9 @@ import (
 type Authenticator [16]byte
 
 // ParseAuthenticator reads the 32 hex digits that BOINC calls an account key.
-func ParseAuthenticator(text string) (a Authenticator, ok bool) {
-	if len(text) != hex.EncodedLen(len(a)) {
-		return a, false
-	}
-	_, err := hex.Decode(a[:], []byte(text))
-	return a, err == nil
+func ParseAuthenticator(text string) (Authenticator, bool) {
+	hash, ok := parseHash(text)
+	return Authenticator(hash), ok
 }
 
 // Text is the authenticator as BOINC has it. It is not called String, so that no log prints it so by accident.

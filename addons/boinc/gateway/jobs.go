@@ -69,7 +69,8 @@ func (s *Server) writeJobs(ctx context.Context, x *writer, c *contact, jobs []jo
 	for i := range jobs {
 		j := &jobs[i]
 		if !slices.ContainsFunc(jobs[:i], func(earlier job) bool { return earlier.app == j.app }) {
-			j.app.write(x, c.application)
+			j.app.write(x)
+			j.app.writeVersion(x, c.application)
 		}
 		files, first := j.Files(), j.Attempts[0]
 		for k := range j.Attempts { // applications of older releases refuse this field
@@ -122,12 +123,14 @@ func writeProgram(x *writer, v *formats.Signed, bases []string) {
 	x.close("file_info")
 }
 
-func (a app) write(x *writer, v *formats.Version) {
+func (a app) write(x *writer) {
 	x.open("app")
 	x.text("name", a.name)
 	x.text("user_friendly_name", a.friendlyName)
 	x.close("app")
+}
 
+func (a app) writeVersion(x *writer, v *formats.Version) {
 	x.open("app_version")
 	x.text("app_name", a.name)
 	x.integer("version_num", int64(v.Number))
@@ -135,10 +138,7 @@ func (a app) write(x *writer, v *formats.Version) {
 	x.text("platform", string(v.Platform))
 	x.integer("avg_ncpus", 1)
 	x.integer("flops", speed)
-	x.open("file_ref")
-	x.text("file_name", v.File)
-	x.flag("main_program")
-	x.close("file_ref")
+	fileRef{name: v.File, main: true}.write(x)
 	x.close("app_version")
 }
 
@@ -189,14 +189,11 @@ func (j *job) writeWorkunit(x *writer, command string, files []formats.File) {
 	x.integer("rsc_disk_bound", j.DiskBound())
 	x.verbatim("command_line", formats.Command+" "+command)
 	for i, f := range files {
-		x.open("file_ref")
-		x.text("file_name", f.Digest.String())
+		ref := fileRef{name: f.Digest.String(), openName: formats.OpenName(f.Digest)}
 		if command == "" && i == len(files)-1 {
-			x.text("open_name", formats.JobName)
-		} else {
-			x.text("open_name", formats.OpenName(f.Digest))
+			ref.openName = formats.JobName
 		}
-		x.close("file_ref")
+		ref.write(x)
 	}
 	x.close("workunit")
 }
@@ -207,11 +204,7 @@ func (j *job) writeResult(x *writer, v *formats.Version, ticket string, bases []
 	beginResult(x, j.name, now+task.Millis(j.Attempts[0].DeadlineMillis))
 	x.text("platform", string(v.Platform))
 	x.integer("version_num", int64(v.Number))
-	x.open("file_ref")
-	x.text("file_name", j.name+resultSuffix)
-	x.text("open_name", formats.ResultName)
-	x.flag("optional")
-	x.close("file_ref")
+	fileRef{name: j.name + resultSuffix, openName: formats.ResultName, optional: true}.write(x)
 	x.close("result")
 }
 

@@ -43,12 +43,13 @@ func projectName(st *state.State) string {
 	return fmt.Sprintf("Sheaf %.6s", st.Cluster().ID)
 }
 
-// app is an entry in the Manager's Application column. All apps run the same signed program.
+// app is an entry in the Manager's Application column.
 type app struct{ name, friendlyName string }
 
 var defaultApp = app{formats.AppName, "Sheaf sandbox"}
 
-// appOf returns the app for a project's jobs. Only a project with a title has its own.
+// appOf returns the app for a project's jobs. Only a project with a title has its own, but all these apps run the
+// same signed program.
 func appOf(st *state.State, project string) app {
 	id, ok := st.ProjectByName(project)
 	if !ok {
@@ -166,10 +167,7 @@ func (s *Server) writeImages(x *writer, images []image, bases []string) {
 	}
 	x.open("project_files")
 	for _, img := range images {
-		x.open("file_ref")
-		x.text("file_name", img.fileName())
-		x.text("open_name", img.name)
-		x.close("file_ref")
+		fileRef{name: img.fileName(), openName: img.name}.write(x)
 	}
 	x.close("project_files")
 }

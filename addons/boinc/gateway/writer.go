@@ -65,6 +65,24 @@ func (x *writer) escaped(s string) {
 	}
 }
 
+// fileRef gives a file the name under which a program opens it.
+type fileRef struct {
+	name, openName         string // without an openName, the file keeps its own
+	main, copied, optional bool
+}
+
+func (f fileRef) write(x *writer) {
+	x.open("file_ref")
+	x.text("file_name", f.name)
+	if f.openName != "" {
+		x.text("open_name", f.openName)
+	}
+	x.flagIf(f.main, "main_program")
+	x.flagIf(f.copied, "copy_file")
+	x.flagIf(f.optional, "optional")
+	x.close("file_ref")
+}
+
 // send answers with what was written. The status is always 200: BOINC says inside what went wrong.
 func (x *writer) send(w http.ResponseWriter) {
 	w.Header().Set("Content-Length", strconv.Itoa(len(x.b)))
