@@ -1,7 +1,6 @@
 package boincapp
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -169,20 +169,19 @@ func (w *worker) input(ctx context.Context, files *openFiles, in task.InputRange
 	return nil
 }
 
-// verify reads a file in parts, since BOINC's client kills what does not quit in time.
+// verify stops reading when ctx ends, since BOINC's client kills what does not quit in time.
 func (w *worker) verify(ctx context.Context, name task.Digest, content *io.SectionReader, in task.InputRange) error {
 	if w.verified[in] {
 		return nil
 	}
-	sum := hashing.New()
-	for at := int64(0); at < content.Size(); at += task.PieceSize {
-		if _, err := io.Copy(sum, io.NewSectionReader(content, at, task.PieceSize)); err != nil || ctx.Err() != nil {
-			return cmp.Or(err, ctx.Err())
-		}
+	_, sum, err := hashing.Read(pace.Interruptible(ctx, io.NewSectionReader(content, 0, content.Size())))
+	if err != nil {
+		return err
 	}
-	if w.verified[in] = sum.Digest() == in.Digest; !w.verified[in] {
+	if sum != in.Digest {
 		return damaged{name}
 	}
+	w.verified[in] = true
 	return nil
 }
 
