@@ -60,7 +60,7 @@ func (a *Audit) agreedOn(job, of task.JobID) {
 	if !of.IsZero() {
 		job = of
 	}
-	if _, ended := x.billed[job]; !ended && x.agreed[job].AnnouncedAgreement == nil && a.whole && a.rules.first {
+	if _, ended := x.billed[job]; !ended && x.agreed[job].AnnouncedAgreement == nil && a.rules.first {
 		a.report(FaultAgreement, "job %s has results but no agreement", job)
 	}
 }
@@ -82,7 +82,7 @@ func (a *Audit) bill(b *protocol.AnnouncedBill) {
 		a.report(FaultBill, "the total is %d credits for job %s, but its checks alone account for %d credits", b.Counted.Credit, b.Job, b.Checks)
 	}
 	if g.AnnouncedAgreement == nil {
-		if a.whole && a.rules.first {
+		if a.rules.first {
 			a.report(FaultBill, "job %s has no agreement", b.Job)
 		}
 		a.right(&a.tally.Unsure)
@@ -106,7 +106,7 @@ func (a *Audit) bill(b *protocol.AnnouncedBill) {
 
 // promises: a day's account counts the agreements that were broken as the bills do.
 func (a *Audit) promises(p, before *protocol.Promises) {
-	if k := &a.jobs.kept; a.whole && a.rules.first && (p.Ended != k.Ended || p.Due != k.Due || p.Late != k.Late) {
+	if k := &a.jobs.kept; a.rules.first && (p.Ended != k.Ended || p.Due != k.Due || p.Late != k.Late) {
 		a.report(FaultBroken, "%d jobs have ended, of which %d had a due date and %d were late; the daily report says %d ended, %d had a due date and %d were late", k.Ended, k.Due, k.Late, p.Ended, p.Due, p.Late)
 	}
 	if p.Held > p.Forecasts || p.Late > p.Due || p.Due > p.Ended || p.Late < before.Late || p.Forecasts-p.Held < before.Forecasts-before.Held {
@@ -147,7 +147,7 @@ func (a *Audit) day(d *protocol.AnnouncedDay) {
 	a.earnedSince(a.lending.earned, uint64(max(0, d.Credit.Earned)))
 	// A result takes at least as much of the fleet as it earns. Clusters older than such accounts have credit from
 	// before.
-	if all := a.days.used; a.whole && a.rules.first && all.high == 0 && (d.Credit.Pending < 0 || uint64(max(0, d.Credit.Earned)) > all.low || uint64(d.Credit.Pending) > all.low-uint64(max(0, d.Credit.Earned))) {
+	if all := a.days.used; a.rules.first && all.high == 0 && (d.Credit.Pending < 0 || uint64(max(0, d.Credit.Earned)) > all.low || uint64(d.Credit.Pending) > all.low-uint64(max(0, d.Credit.Earned))) {
 		a.report(FaultNoWork, "volunteers have a total of %d credits, plus %d pending, but the fleet has computed %d credits since the cluster was created", d.Credit.Earned, d.Credit.Pending, all.low)
 	}
 	a.sums(d)

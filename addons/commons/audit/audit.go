@@ -156,9 +156,6 @@ func (a *Audit) End(cluster string) {
 	a.overdue()
 }
 
-// settle looks at what had to follow at once: what is written together has one time.
-func (a *Audit) settle() { a.verdicts() }
-
 // report reports the entry that is being read.
 func (a *Audit) report(fault, format string, args ...any) {
 	a.wrong = true

@@ -75,7 +75,9 @@ func (r *releases) isFinal(name levelName, i uint64) bool {
 func (a *Audit) release(r *protocol.AnnouncedRelease) {
 	name, number := levelName{r.Job, r.Level}, r.First/chunkTasks
 	a.releases.last = r
-	a.showsVerdicts(name, number)
+	a.releases.verdicts = slices.DeleteFunc(a.releases.verdicts, func(v pendingVerdict) bool {
+		return v.level == name && v.task/chunkTasks == number
+	})
 	a.agreedOn(r.Job, r.Of)
 	if r.First%chunkTasks != 0 || r.Tasks == 0 || r.Tasks > chunkTasks || r.Late > chunkTasks-r.Tasks {
 		a.report(FaultRelease, "%d tasks starting at %d, plus %d late tasks, are not a valid chunk of %s", r.Tasks, r.First, r.Late, name)
@@ -154,19 +156,8 @@ func (a *Audit) verdict(v *protocol.AnnouncedVerdict) {
 	a.releases.verdicts = append(a.releases.verdicts, pendingVerdict{a.entry, v.Task, levelName{v.Job, v.Level}})
 }
 
-// showsVerdicts notes the verdicts that a release was told with.
-func (a *Audit) showsVerdicts(name levelName, chunk uint64) {
-	open := a.releases.verdicts[:0]
-	for _, v := range a.releases.verdicts {
-		if v.level != name || v.task/chunkTasks != chunk {
-			open = append(open, v)
-		}
-	}
-	a.releases.verdicts = open
-}
-
-// verdicts reports those that no release came with.
-func (a *Audit) verdicts() {
+// settle reports the verdicts that no release came with. What is written together has one time.
+func (a *Audit) settle() {
 	for _, v := range a.releases.verdicts {
 		a.reportAt(v.entry, FaultVerdict, "task %d of %s did not become final with this verdict", v.task, v.level)
 	}

@@ -21,7 +21,7 @@ const (
 
 // rules are the policies that were announced, and whom they are for.
 type rules struct {
-	first   bool      // the log began with one, as that of a new cluster does
+	first   bool      // the audit is whole, and the log began with one, as that of a new cluster does
 	held    []decided // that came to hold, the latest last
 	coming  *decided
 	version uint32                   // that was announced last
@@ -117,12 +117,7 @@ func (a *Audit) vouch(v *protocol.AnnouncedVouch) {
 		a.report(FaultVouch, "account %s already vouched for %s in entry %d", v.By, v.Account, entry)
 	}
 	r.vouched[this] = a.entry
-	var lately []task.Millis
-	for _, t := range r.vouches[v.By] {
-		if t > a.now-quarter {
-			lately = append(lately, t)
-		}
-	}
+	lately := slices.DeleteFunc(r.vouches[v.By], func(t task.Millis) bool { return t <= a.now-quarter })
 	r.vouches[v.By] = append(lately, a.now)
 	p := r.now()
 	if p == nil || len(lately) < int(p.Vouches) || v.By == r.free {
@@ -151,7 +146,7 @@ func (a *Audit) version(v *protocol.AnnouncedVersion) {
 // announced: all programs of a job are versions of its project's apps.
 func (a *Audit) announced(g *protocol.AnnouncedAgreement) {
 	for _, program := range g.Programs {
-		if a.whole && a.rules.first && !a.versions[version{g.Project, program}] {
+		if a.rules.first && !a.versions[version{g.Project, program}] {
 			a.report(FaultProgram, "job %s runs program %s, which is not a published app version in project %q", g.Job, program, g.Project)
 		}
 	}
