@@ -26,23 +26,15 @@ const maxAnswer = 4 << 20
 // maxDepth is how deep an answer may nest. Real ones need five.
 const maxDepth = 16
 
-type about struct {
-	name   string // for people
+// formats has the name of each format, for people, and its decoder.
+var formats = map[carbon.Format]struct {
+	name   string
 	decode func(b []byte, c *carbon.Curve) error
-}
-
-func aboutFormat(f carbon.Format) about {
-	switch f {
-	case carbon.GB:
-		return about{"GB Carbon Intensity", decodeGB}
-	case carbon.ElectricityMaps:
-		return about{"Electricity Maps", decodeElectricityMaps}
-	case carbon.WattTime:
-		return about{"WattTime", decodeWattTime}
-	case carbon.SDK:
-		return about{"Carbon Aware SDK file", decodeSDK}
-	}
-	return about{string(f), func([]byte, *carbon.Curve) error { return errors.New("unknown format") }}
+}{
+	carbon.GB:              {"GB Carbon Intensity", decodeGB},
+	carbon.ElectricityMaps: {"Electricity Maps", decodeElectricityMaps},
+	carbon.WattTime:        {"WattTime", decodeWattTime},
+	carbon.SDK:             {"Carbon Aware SDK file", decodeSDK},
 }
 
 // gbRegion is the number of one of Great Britain's regions: 13 of GB-13, 0 of GB.
@@ -55,10 +47,14 @@ func gbRegion(place string) int {
 // Decode reads an answer that was fetched at a time, for a place. It refuses one that is too large, is for another
 // place, has a value that no power plant reaches, or comes from the future.
 func Decode(f carbon.Format, b []byte, place string, fetched time.Time) (carbon.Curve, error) {
-	c := carbon.Curve{Place: place, Source: aboutFormat(f).name, Made: fetched}
+	format, known := formats[f]
+	if !known {
+		return carbon.Curve{}, fmt.Errorf("%w: %s: unknown format", errAnswer, f)
+	}
+	c := carbon.Curve{Place: place, Source: format.name, Made: fetched}
 	b, err := text(b)
 	if err == nil {
-		err = aboutFormat(f).decode(b, &c)
+		err = format.decode(b, &c)
 	}
 	if err == nil && c.Made.After(fetched.Add(carbon.ClockOff)) {
 		err = fmt.Errorf("the data is dated %s, but the time is now %s: either the source's clock or this machine's is wrong", c.Made.UTC().Format(time.RFC3339), fetched.UTC().Format(time.RFC3339))
@@ -72,7 +68,7 @@ func Decode(f carbon.Format, b []byte, place string, fetched time.Time) (carbon.
 		}
 	}
 	if err != nil {
-		return carbon.Curve{}, fmt.Errorf("%w: %s: %w", errAnswer, aboutFormat(f).name, err)
+		return carbon.Curve{}, fmt.Errorf("%w: %s: %w", errAnswer, format.name, err)
 	}
 	return c, nil
 }
