@@ -243,13 +243,8 @@ func (r *recorder) Read(ctx context.Context, path string, limit int64) ([]byte, 
 // Folder is a directory with a copy of a log's files. Any web server can serve the log from it.
 type Folder string
 
-func (f Folder) Read(_ context.Context, path string, limit int64) ([]byte, error) {
-	file, err := os.Open(f.path(path))
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	b, err := fsutil.ReadAll(file, file.Name(), limit)
+func (f Folder) Read(ctx context.Context, path string, limit int64) ([]byte, error) {
+	b, err := fsutil.ReadSmall(ctx, f.path(path), limit)
 	if errors.Is(err, fsutil.ErrTooLarge) {
 		err = publiclog.Wrongf(publiclog.FaultCopy, "%v", err)
 	}
