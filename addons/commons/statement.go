@@ -2,7 +2,9 @@ package commons
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -61,6 +63,7 @@ func (c *getStatementCommand) Run(a *app) error {
 	return err
 }
 
+// fetch downloads the statement, without verifying it.
 func (c *getStatementCommand) fetch(a *app) ([]byte, error) {
 	period, err := statement.ParsePeriod(c.From, c.To)
 	if err != nil {
@@ -74,9 +77,23 @@ func (c *getStatementCommand) fetch(a *app) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	path, query := protocol.PathAccountStatement+giver.Key, url.Values{"from": {period.From}, "to": {period.To}}
+	if giver.Kind == statement.Cluster {
+		path = protocol.PathLenderStatement
+		query.Set("lender", giver.Key)
+	}
 	ctx, cancel := context.WithTimeout(a.Context, c.Timeout+time.Minute)
 	defer cancel()
-	return statement.Fetch(ctx, s.Remote, giver, period, s.Key)
+	body, err := s.Remote.Stream(ctx, path+"?"+query.Encode(), s.Key)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	file, err := fsutil.ReadAll(body, "the statement", statement.MaxFile)
+	if errors.Is(err, fsutil.ErrTooLarge) {
+		err = fmt.Errorf("%w; choose a shorter period", err)
+	}
+	return file, err
 }
 
 func (c *getStatementCommand) giver(a *app, s *cli.Session) (statement.Party, error) {
