@@ -65,13 +65,7 @@ func (c *Command) Run(a *terminal.Terminal) (err error) {
 		return fmt.Errorf("mirror: %w; choose another address with --listen", err)
 	}
 	server := &http.Server{Handler: m, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)}
-	stop := context.AfterFunc(a.Context, func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(a.Context), 5*time.Second)
-		defer cancel()
-		if server.Shutdown(ctx) != nil {
-			server.Close()
-		}
-	})
+	stop := context.AfterFunc(a.Context, func() { server.Close() }) // readers resume elsewhere
 	defer stop()
 	scheme := "http"
 	if c.Key != "" {

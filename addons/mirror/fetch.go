@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -45,7 +46,6 @@ type fetch struct {
 	mu      sync.Mutex
 	claimed []bool  // for each part, whether a worker has taken it
 	wanted  []int64 // parts that readers wait for, each once
-	queued  []bool  // for each part, whether it has been in wanted
 	next    int64   // no part before it is unclaimed
 	missing int     // parts that have not arrived
 }
@@ -185,7 +185,8 @@ func (m *Mirror) finish(f *fetch, err error) {
 
 func (f *fetch) start() {
 	parts := int((f.size + protocol.PartSize - 1) / protocol.PartSize)
-	f.claimed, f.queued, f.missing = make([]bool, parts), make([]bool, parts), parts
+	f.claimed = make([]bool, parts)
+	f.missing = parts
 	for range parts {
 		f.arrived = append(f.arrived, make(chan struct{}))
 	}
@@ -216,8 +217,8 @@ func (f *fetch) claim() (n int64, ok bool) {
 func (f *fetch) want(n int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.claimed[n] && !f.queued[n] {
-		f.wanted, f.queued[n] = append(f.wanted, n), true
+	if !f.claimed[n] && !slices.Contains(f.wanted, n) {
+		f.wanted = append(f.wanted, n)
 	}
 }
 

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/answer"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/storage"
 	"github.com/sheafgrid/sheaf/storage/dir"
@@ -194,16 +194,15 @@ func (m *Mirror) handler() http.Handler {
 			fail(w, err)
 			return
 		}
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(s)
+		answer.SendJSON(w, http.StatusOK, s)
 	})
 	return mux
 }
 
 func (m *Mirror) serveBlob(w http.ResponseWriter, r *http.Request) {
-	d, err := task.ParseDigest(r.PathValue("digest"))
+	d, err := answer.PathDigest(r)
 	if err != nil {
-		fail(w, protocol.Refuse(protocol.CodeMalformed, "%v", err))
+		fail(w, err)
 		return
 	}
 	m.serve(w, r, d, func(b storage.Blob) error {
@@ -271,7 +270,5 @@ func fail(w http.ResponseWriter, err error) {
 		}
 		e = protocol.Refuse(protocol.CodeNotFound, "%s", text)
 	}
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(e.Code.HTTPStatus())
-	_ = json.NewEncoder(w).Encode(e)
+	answer.SendJSON(w, e.Code.HTTPStatus(), e)
 }

@@ -31,11 +31,11 @@ func (m *Mirror) Prune(ctx context.Context) error {
 	here := slices.Collect(maps.Keys(m.used))
 	m.mu.Unlock()
 	for _, d := range here {
-		answer := protocol.HeldView{Held: true} // what does not say no deletes nothing
-		if err := m.cfg.Source.GetSmallJSON(ctx, protocol.HeldPath(d), &answer); err != nil {
+		view := protocol.HeldView{Held: true} // what does not say no deletes nothing
+		if err := m.cfg.Source.GetSmallJSON(ctx, protocol.HeldPath(d), &view); err != nil {
 			return fmt.Errorf("blob %s: %w", d.Short(), err)
 		}
-		if answer.Held {
+		if view.Held {
 			continue
 		}
 		m.mu.Lock()
