@@ -79,6 +79,8 @@ func parseCredentials(email, passwordHash string) (c credentials, err error) {
 // EmailHash is all that a cluster keeps of an email address.
 func EmailHash(email string) state.BoincHash { return md5.Sum([]byte(lowerASCII(email))) }
 
+func (c credentials) emailHash() state.BoincHash { return EmailHash(c.email) }
+
 // publicID is the id by which statistics sites know a person in all projects.
 func (c credentials) publicID(crossProject state.BoincHash) state.BoincHash {
 	return md5.Sum(fmt.Appendf(nil, "%x%s", crossProject, c.email))
@@ -148,7 +150,7 @@ func (s *Server) findAccount(r *http.Request, c credentials) (o owner, found boo
 	}
 	s.Node.View(func(st *state.State) {
 		var b *state.BoincAccount
-		if b, found = st.Boinc.ByEmail(EmailHash(c.email)); found {
+		if b, found = st.Boinc.ByEmail(c.emailHash()); found {
 			o = owner{BoincAccount: *b, key: st.Account(b.Account).Key}
 		}
 	})
@@ -237,7 +239,7 @@ func (s *Server) newAccount(r *http.Request, q signUp) (o owner, existed bool, e
 	if err := takeBoth(&s.limits.signUpsFrom, s.Forward.Network(r), &s.limits.signUps); err != nil {
 		return o, false, err
 	}
-	if c.Login, err = s.seal(r.Context(), a, EmailHash(q.email), q.password); err != nil {
+	if c.Login, err = s.seal(r.Context(), a, q.emailHash(), q.password); err != nil {
 		return o, false, err
 	}
 	if existed, err = s.commit(r.Context(), c); err != nil || existed {
@@ -272,7 +274,7 @@ func checkUserName(name string) error {
 func (s *Server) setLogin(r *http.Request, o owner, c credentials) (err error) {
 	command, email := &state.SetBoincLogin{Key: o.key}, o.Login.Email
 	if c.email != "" {
-		email, command.Public = EmailHash(c.email), c.publicID(o.CrossProject)
+		email, command.Public = c.emailHash(), c.publicID(o.CrossProject)
 	}
 	other, found, err := s.findAccount(r, c)
 	switch {
