@@ -282,3 +282,29 @@ func TestRemovedServerHasNoVote(t *testing.T) {
 		c.propose(project(9))
 	})
 }
+
+// A third member's promotion is committed without the second member, and then the leader is lost.
+func TestLeaderIsLostWhileAThirdMemberIsPromoted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		defer c.stop()
+		first, second, third := c.members[0], c.members[1], newMember("node-3")
+		c.members = append(c.members, third)
+		c.start(third)
+		c.must(first.node.AddNonvoter(t.Context(), third.name, string(third.name)))
+		c.propose(project(0))
+		c.equal()
+
+		c.isolate(second)
+		c.must(first.node.AddVoter(t.Context(), third.name, string(third.name)))
+		c.propose(project(1))
+		c.kill(first)
+		c.connect(second)
+
+		c.propose(project(2))
+		c.equal()
+		if got := second.projects(); got != 3 {
+			t.Errorf("%s has %d projects, 3 were acknowledged", second.name, got)
+		}
+	})
+}

@@ -24,6 +24,7 @@ type gate struct {
 	Transport
 	history   *history
 	screen    func(request any) bool // has the last word on incoming requests
+	amend     func(request any) any  // returns what raft sees of an incoming request
 	elections elections
 	in        chan raft.RPC
 	heartbeat chan raft.RPC // already answered, and waiting for raft (heartbeat.go)
@@ -93,6 +94,7 @@ func (g *gate) run(ctx context.Context) error {
 			refuse(rpc, errHeld)
 			continue
 		}
+		rpc.Command = g.amend(rpc.Command)
 		select {
 		case <-ctx.Done():
 			refuse(rpc, raft.ErrRaftShutdown)

@@ -58,6 +58,33 @@ func (n *Node) AddNonvoter(ctx context.Context, node task.NodeID, address string
 	return n.add(ctx, node, address, n.raft.AddNonvoter)
 }
 
+// acceptPromoted lets raft consider a candidate that this node still lists as a non-voter. A non-voter stands only after
+// its promotion, which this node has then missed. Raft itself would deny the vote, and if the leader of two is lost just
+// after promoting a third member, the others would never elect anyone.
+//
+// Raft uses a request's ID only to look up whether the sender is a voter, and records its vote by address, so the
+// request gets this node's own ID. It is copied, because the transport in memory shares it among its receivers.
+func (n *Node) acceptPromoted(request any) any {
+	asVoter := func(id []byte) []byte {
+		servers, _ := n.Servers()
+		if s, ok := servers[task.NodeID(id)]; ok && !s.Voter {
+			return []byte(n.cfg.Node)
+		}
+		return id
+	}
+	switch r := request.(type) {
+	case *raft.RequestPreVoteRequest:
+		amended := *r
+		amended.ID = asVoter(r.ID)
+		return &amended
+	case *raft.RequestVoteRequest:
+		amended := *r
+		amended.ID = asVoter(r.ID)
+		return &amended
+	}
+	return request
+}
+
 type adding func(raft.ServerID, raft.ServerAddress, uint64, time.Duration) raft.IndexFuture
 
 func (n *Node) add(ctx context.Context, node task.NodeID, address string, add adding) error {

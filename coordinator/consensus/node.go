@@ -97,6 +97,7 @@ func Open(cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("consensus: %w", err)
 	}
 	n.gate = newGate(cfg.Stores.Transport, history, n.screen)
+	n.gate.amend = n.acceptPromoted
 	n.gate.doubts.Store(cfg.Stores.Copied)
 	n.answers = newAnswers(n.gate)
 	n.raft, err = raft.NewRaft(cfg.raft(), n.fsm, n.log, n.guard, &guardedSnapshots{cfg.Stores.Snapshots, n.guard, n.fsm}, n.answers)
