@@ -309,7 +309,7 @@ func (r *restorer) write(ctx context.Context) (done Result, err error) {
 		}
 	}
 	id := r.identity
-	if err := consensus.WriteRestored(filepath.Join(dir, "raft"), id.Node, r.manifest.Index, r.state, r.log); err != nil {
+	if err := consensus.WriteRestored(filepath.Join(dir, "raft"), id.Node, r.manifest.Index, r.state); err != nil {
 		return done, err
 	}
 	if err := members.WriteNodeKey(dir, r.key); err != nil {

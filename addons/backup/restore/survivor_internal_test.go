@@ -28,7 +28,7 @@ func writeSurvivor(t *testing.T, id members.Identity, term, index uint64) string
 	dir, s := t.TempDir(), state.New()
 	s.Apply(1, []state.Command{&state.InitCluster{ID: id.Cluster, Secret: id.Secret, Operator: task.Key{1}}})
 	check(id.Write(dir))
-	check(consensus.WriteRestored(filepath.Join(dir, "raft"), id.Node, index, s, slog.New(slog.DiscardHandler)))
+	check(consensus.WriteRestored(filepath.Join(dir, "raft"), id.Node, index, s))
 	paths, err := filepath.Glob(filepath.Join(dir, "raft", "snapshots", "*", "meta.json"))
 	check(err)
 	meta, err := os.ReadFile(paths[0])
