@@ -94,17 +94,16 @@ type Assembly struct {
 // Assemble puts a node together. Its Run must follow.
 func Assemble(p Parts) (*Assembly, error) {
 	a := &Assembly{parts: p}
-	var options []blobs.Option
+	a.blobs = blobs.New(p.Public, p.Outputs, func() (blobs.Peers, error) { return a.members.Stores() }, p.Logger)
 	if p.Collect != nil {
-		options = append(options, blobs.WithClock(p.Collect.Clock, func() task.Millis { return a.Node.ServiceTime() }))
+		a.blobs.UseClock(p.Collect.Clock, func() task.Millis { return a.Node.ServiceTime() })
 	}
 	if p.Dir != "" {
-		options = append(options, blobs.WithLossFile(filepath.Join(p.Dir, "lost.json")))
+		a.blobs.UseLossFile(filepath.Join(p.Dir, "lost.json"))
 	}
 	if p.Shared != nil {
-		options = append(options, blobs.WithShared(p.Shared))
+		a.blobs.UseShared(p.Shared)
 	}
-	a.blobs = blobs.New(p.Public, p.Outputs, func() (blobs.Peers, error) { return a.members.Stores() }, p.Logger, options...)
 	started, err := p.Raft.HasState()
 	if err != nil {
 		return nil, err

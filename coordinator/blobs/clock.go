@@ -19,10 +19,11 @@ type Clock interface {
 // headerTime carries the sender's cluster time to peers, in milliseconds.
 const headerTime = "Sheaf-Node-Time"
 
-// WithClock makes a Store tell its clock, and its peers', when it is asked for blobs. now is service time by this
+// UseClock makes a Store tell its clock, and its peers', when it is asked for blobs. now is service time by this
 // node's state, which may be ahead of the clock.
-func WithClock(c Clock, now func() task.Millis) Option {
-	return func(s *Store) { s.clock, s.now = c, now }
+func (s *Store) UseClock(c Clock, now func() task.Millis) {
+	s.clock = c
+	s.now = now
 }
 
 type timeKey struct{}

@@ -41,20 +41,18 @@ type lossFile struct {
 	Lost   []protocol.Loss `json:"lost"`
 }
 
-// WithLossFile keeps the set of lost blobs in a file, so that it survives a restart.
-func WithLossFile(path string) Option {
-	return func(s *Store) {
-		var saved lossFile
-		b, err := os.ReadFile(path)
-		if err == nil {
-			err = json.Unmarshal(b, &saved)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			s.log.Warn("cannot read the list of lost blobs; the next scans will rebuild it", "file", path, "error", err)
-		}
-		s.losses.path = path
-		s.losses.list.Store(slices.DeleteFunc(saved.Lost, func(l protocol.Loss) bool { return s.local[Area(l.Area)] == nil }))
+// UseLossFile keeps the set of lost blobs in a file, so that it survives a restart.
+func (s *Store) UseLossFile(path string) {
+	var saved lossFile
+	b, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(b, &saved)
 	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.log.Warn("cannot read the list of lost blobs; the next scans will rebuild it", "file", path, "error", err)
+	}
+	s.losses.path = path
+	s.losses.list.Store(slices.DeleteFunc(saved.Lost, func(l protocol.Loss) bool { return s.local[Area(l.Area)] == nil }))
 }
 
 // Lost returns the blobs that should exist, but of which no node that answers has a good copy. Do not modify the slice.

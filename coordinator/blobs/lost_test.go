@@ -103,7 +103,8 @@ func FuzzLossFile(f *testing.F) {
 			t.Fatal(err)
 		}
 		alone := func() (blobs.Peers, error) { return blobs.Peers{Voter: true}, nil }
-		s := blobs.New(newMemory(t), newMemory(t), alone, slog.New(slog.DiscardHandler), blobs.WithLossFile(path))
+		s := blobs.New(newMemory(t), newMemory(t), alone, slog.New(slog.DiscardHandler))
+		s.UseLossFile(path)
 		defer s.Close()
 		s.RetryLost(t.Context())
 	})

@@ -83,26 +83,19 @@ type Store struct {
 	inMemory atomic.Int64 // bytes of blobs that running calls of Put hold
 }
 
-// Option changes what a Store does.
-type Option func(*Store)
-
-// WithShared says which blobs, by their size, are in a store that all nodes share, and that keeps them safe by itself:
+// UseShared says which blobs, by their size, are in a store that all nodes share, and that keeps them safe by itself:
 // putting them there is enough.
-func WithShared(shared func(area Area, size int64) bool) Option {
-	return func(s *Store) { s.shared = shared }
-}
+func (s *Store) UseShared(shared func(area Area, size int64) bool) { s.shared = shared }
 
-// New joins a node's own stores with its peers'. peers returns the other members at each call.
-func New(public, outputs storage.Blobs, peers func() (Peers, error), log *slog.Logger, options ...Option) *Store {
+// New joins a node's own stores with its peers'. peers returns the other members at each call. Call
+// UseShared, UseClock and UseLossFile before any other method.
+func New(public, outputs storage.Blobs, peers func() (Peers, error), log *slog.Logger) *Store {
 	s := &Store{
 		local: map[Area]storage.Blobs{Public: public, Outputs: outputs}, peers: peers, log: log,
 		shared: func(Area, int64) bool { return false }, groups: map[Area]*groups{}, fetches: newFetches(),
 		losses: losses{suspects: make(chan blobKey, maxLost)},
 	}
 	s.lifetime, s.stop = context.WithCancel(context.Background())
-	for _, o := range options {
-		o(s)
-	}
 	for area := range s.local {
 		s.groups[area] = &groups{put: func(ctx context.Context, blobs []storage.Small) error { return s.putGroup(ctx, area, blobs) }}
 	}
