@@ -11,8 +11,6 @@ package ledgerlog
 import (
 	"context"
 	"crypto/ed25519"
-	"crypto/hmac"
-	"crypto/sha256"
 	"slices"
 
 	"golang.org/x/mod/sumdb/note"
@@ -172,14 +170,15 @@ func (s *signer) Sign(text []byte) ([]byte, error) { return ed25519.Sign(s.key, 
 
 func (l *Log) signer() (*signer, error) {
 	var id task.ClusterID
-	var secret []byte
-	l.node.View(func(s *state.State) { id, secret = s.Cluster().ID, s.Cluster().Secret })
+	var seed []byte
+	l.node.View(func(s *state.State) {
+		id = s.Cluster().ID
+		seed = s.Cluster().Tag("sheaf public log key 1")
+	})
 	if id.IsZero() {
 		return nil, answer.Later(300, "this coordinator has not loaded the cluster's log yet; try another coordinator")
 	}
-	mac := hmac.New(sha256.New, secret)
-	mac.Write([]byte("sheaf public log key 1"))
-	key := ed25519.NewKeyFromSeed(mac.Sum(nil))
+	key := ed25519.NewKeyFromSeed(seed)
 	text, err := note.NewEd25519VerifierKey(id.String(), key.Public().(ed25519.PublicKey))
 	if err != nil {
 		return nil, err

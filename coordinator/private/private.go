@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/sheafgrid/sheaf/coordinator/blobs"
 	"github.com/sheafgrid/sheaf/coordinator/lru"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/storage"
@@ -24,18 +25,12 @@ import (
 // Node is the replicated state machine.
 type Node interface{ View(fn func(*state.State)) }
 
-// Store holds the files of private jobs.
+// Store holds the files that requests refer to.
 type Store interface {
 	Open(ctx context.Context, digest task.Digest) (storage.Blob, error)
 	ReadAll(ctx context.Context, digest task.Digest, limit int64) ([]byte, error)
+	// Keep makes a majority keep blobs until an entry that refers to them is logged.
 	Keep(ctx context.Context, digests ...task.Digest) error
-}
-
-// Outputs is a Store that can also look for blobs that need not exist.
-type Outputs interface {
-	Store
-	Look(ctx context.Context, digest task.Digest, limit int64) ([]byte, error)
-	Missing(ctx context.Context, want []task.Digest) ([]task.Digest, error)
 }
 
 // TaskMaker makes a job's tasks.
@@ -46,7 +41,7 @@ type TaskMaker interface {
 // Files answers on the leader.
 type Files struct {
 	node     Node
-	store    Outputs
+	store    blobs.Part
 	tasks    TaskMaker
 	indexed  lru.Cache[task.JobID, map[task.Digest]bool] // the files that each job's index leads to
 	found    lru.Cache[task.Digest, task.JobID]          // where each file was last found, since it is read in many parts
@@ -65,7 +60,7 @@ const (
 )
 
 // New returns a Files.
-func New(node Node, outputs Outputs, tasks TaskMaker) *Files {
+func New(node Node, outputs blobs.Part, tasks TaskMaker) *Files {
 	f := &Files{node: node, store: outputs, tasks: tasks, searches: semaphore.NewWeighted(maxSearches), public: semaphore.NewWeighted(1)}
 	f.indexed.Capacity, f.found.Capacity = maxIndexed, maxFound
 	f.made.Capacity = maxMade

@@ -46,11 +46,7 @@ type Members interface {
 }
 
 // Store holds the public blobs.
-type Store interface {
-	archive.Blobs
-	// Keep makes a majority keep blobs until an entry that refers to them is logged.
-	Keep(ctx context.Context, digests ...task.Digest) error
-}
+type Store = private.Store
 
 // Config holds the dependencies of a Server.
 type Config struct {

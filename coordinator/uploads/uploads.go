@@ -39,9 +39,7 @@ type Node interface {
 }
 
 // Store writes blobs to a majority of nodes.
-type Store interface {
-	Put(ctx context.Context, digest task.Digest, size int64, r io.Reader) error
-}
+type Store = private.Putter
 
 // MinDirect is the smallest blob for which a second connection, to a Direct store, is worthwhile.
 const MinDirect = 1 << 20
