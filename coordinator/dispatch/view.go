@@ -72,7 +72,7 @@ func (v View) Wanted(stage task.StageID, i uint64, h *schedule.Host) (int, sched
 		return 0, schedule.Fits
 	case v.Work.Taken(stage, i, h.ID, h.Voter(true)):
 		return int(t.Want), schedule.Taken
-	case v.isNative(stage) && !v.Work.Alike(stage, i, h.Class):
+	case v.Work.Native(stage) && !v.Work.Alike(stage, i, h.Class):
 		return int(t.Want), schedule.Unlike
 	case h.Rank == schedule.Second && leftToOthers(v.LossesAt(stage, i), h.Now):
 		return int(t.Want), schedule.Left
@@ -94,12 +94,6 @@ func (v View) BegunBy(stage task.StageID, i uint64, now task.Millis) (classes pi
 		}
 	})
 	return classes
-}
-
-func (v View) isNative(stage task.StageID) bool {
-	st := v.Stage(stage)
-	_, spec := v.Job(st.Job)
-	return task.PlatformOf(spec.MeterOf(st.Level)).Native()
 }
 
 // Disputed are the tasks that wait for a referee, as far as a host is the one.

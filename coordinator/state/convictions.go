@@ -100,7 +100,7 @@ func (s *Trust) convictAccount(stage task.StageID, i uint64, host task.HostID, r
 		Blameless: (h.Facts.Arch != r.Arch || s.work.boincApp(stage) != nil && h.Facts.CPU != r.CPU) && !r.Rejects,
 		Finding:   Finding{Job: j.ID, Level: s.work.stages.At(stage).Level, Index: i, Returned: returned, Accepted: r.vote().Output, At: s.cluster.Now},
 	}
-	if s.work.native(stage) {
+	if s.work.Native(stage) {
 		c.Only = s.programOf(stage)
 	}
 	if h.Referee != 0 || s.since(c.key(), s.cluster.Now) != nil {

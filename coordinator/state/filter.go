@@ -242,7 +242,7 @@ func (s *Trust) Stalled(stage task.StageID) *Stall {
 	}
 	stall := &Stall{
 		Project: s.registry.projects.At(s.work.jobOf(stage).Project).Name,
-		Native:  s.work.native(stage),
+		Native:  s.work.Native(stage),
 		Memory:  s.work.limitsOf(stage).Memory,
 		App:     s.work.boincApp(stage),
 	}

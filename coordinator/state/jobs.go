@@ -73,8 +73,8 @@ func (s *jobTable) meterOf(stage task.StageID) uint16 {
 	return s.specs[st.Job].MeterOf(st.Level)
 }
 
-// native reports whether a stage runs a native program rather than WebAssembly.
-func (s *jobTable) native(stage task.StageID) bool { return task.PlatformOf(s.meterOf(stage)).Native() }
+// Native reports whether a stage runs a native program rather than WebAssembly.
+func (s *jobTable) Native(stage task.StageID) bool { return task.PlatformOf(s.meterOf(stage)).Native() }
 
 // SpreadOf returns by how much the work counts of right results of a stage may differ.
 func (s *jobTable) SpreadOf(stage task.StageID) validation.Spread {

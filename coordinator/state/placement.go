@@ -56,7 +56,7 @@ func (s *Work) mayCompute(stage task.StageID, i uint64, host task.HostID) bool {
 	if h.Referee == 0 && !spec.Regions.Admit(h.Facts.Region) {
 		return false // a referee is the publisher's own, wherever he has it
 	}
-	if !s.native(stage) || s.boincApp(stage) != nil && h.Facts.BOINC() {
+	if !s.Native(stage) || s.boincApp(stage) != nil && h.Facts.BOINC() {
 		return true
 	}
 	class := h.Facts.Class()

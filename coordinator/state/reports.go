@@ -89,7 +89,7 @@ func (s *jobTable) possible(a *Attempt, work uint64) uint64 {
 		return work
 	}
 	most := uint64(validation.WorkPerCredit) // in a millisecond
-	if !s.native(a.Stage) {
+	if !s.Native(a.Stage) {
 		most *= 10 // no processor does ten instructions in a nanosecond
 	}
 	given := a.Deadline - s.limitsOf(a.Stage).Deadline

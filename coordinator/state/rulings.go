@@ -192,7 +192,7 @@ func (s *Trust) contradicts(slot uint32, r *Ruling) bool {
 	a := s.work.attempts.At(slot)
 	h := s.registry.hosts.At(a.Host)
 	switch {
-	case h.Referee != 0, a.Exit == task.ExitWorkLimit && s.work.native(a.Stage):
+	case h.Referee != 0, a.Exit == task.ExitWorkLimit && s.work.Native(a.Stage):
 		return false
 	case r.Rejects:
 		return r.Outcome == a.outcome()
@@ -201,7 +201,7 @@ func (s *Trust) contradicts(slot uint32, r *Ruling) bool {
 	case s.work.compared(a.Stage) && a.Exit == r.Outcome.Exit, s.work.proved(a.Stage) && a.Exit == 0:
 		return false // only the job's own program can tell
 	}
-	return !s.work.native(a.Stage) || s.work.boincApp(a.Stage) != nil || h.Facts.CPU == r.CPU && h.Changed <= a.Deadline-s.work.limitsOf(a.Stage).Deadline
+	return !s.work.Native(a.Stage) || s.work.boincApp(a.Stage) != nil || h.Facts.CPU == r.CPU && h.Changed <= a.Deadline-s.work.limitsOf(a.Stage).Deadline
 }
 
 // confirms reports whether a referee got the same result as an attempt.

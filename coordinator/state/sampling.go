@@ -195,7 +195,7 @@ func (s *jobTable) PublisherWaits(job task.JobNumber, now task.Millis) bool {
 // the projects that they also attend by name.
 func (s *Work) Attended(stage task.StageID, now task.Millis) bool {
 	until := s.registry.projects.At(s.jobOf(stage).Project).Attendance.Until
-	if !s.native(stage) {
+	if !s.Native(stage) {
 		until = max(until, s.cluster.Attendance.Until)
 	}
 	return s.sampled(stage) && (now-s.cluster.Leapt < until || s.PublisherWaits(s.stages.At(stage).Job, now))

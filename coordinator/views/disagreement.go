@@ -94,7 +94,6 @@ func chunksToSearch(v *state.State, n task.JobNumber) (chunks []searchedChunk, p
 	taken := map[bool]int{}
 	for _, id := range j.Stages {
 		st := v.Stage(id)
-		native := task.PlatformOf(spec.MeterOf(st.Level)).Native()
 		for k := uint64(0); k*state.ChunkTasks < st.Cursor && mustAgree(spec, st.Level); k++ {
 			switch chunk, ok := v.Chunk(id, k); {
 			case !ok || chunk.Released && st.Failed+j.Wrong == 0 && j.Classes.Apart == 0:
@@ -102,7 +101,7 @@ func chunksToSearch(v *state.State, n task.JobNumber) (chunks []searchedChunk, p
 				partial = true
 			default:
 				taken[chunk.Released]++
-				chunks = append(chunks, searchedChunk{id, k, st.Level, native, v.Work.Pinned(id), chunk.Released, v.Work.SpreadOf(id)})
+				chunks = append(chunks, searchedChunk{id, k, st.Level, v.Work.Native(id), v.Work.Pinned(id), chunk.Released, v.Work.SpreadOf(id)})
 			}
 		}
 	}

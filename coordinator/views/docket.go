@@ -96,7 +96,7 @@ func jobsIn(v *state.State, scope protocol.Scope, referee task.Key, now task.Mil
 		acting = v.Project(project).Attendance.Acting
 	}
 	for _, n := range candidates {
-		j, spec := v.Job(n)
+		j, _ := v.Job(n)
 		switch {
 		case !j.Sampled() || j.State != state.JobRunning && !v.Trust.Revising(n):
 		case !scope.Job.IsZero() && j.Exam != 0:
@@ -104,7 +104,7 @@ func jobsIn(v *state.State, scope protocol.Scope, referee task.Key, now task.Mil
 		case !scope.Job.IsZero():
 			jobs = append(jobs, n)
 		case referee != acting, v.Work.PublisherWaits(n, now), project == 0 && v.ServiceTime(now) < v.Project(j.Project).Attendance.Until:
-		case j.Project == project, project == 0 && !task.PlatformOf(spec.MeterOf(v.Stage(v.CurrentStage(n)).Level)).Native():
+		case j.Project == project, project == 0 && !v.Work.Native(v.CurrentStage(n)):
 			jobs = append(jobs, n)
 		}
 	}

@@ -59,7 +59,8 @@ func (s *Reader) Level(id string, number uint64, reader task.Key) (l Level, err 
 		l.Count = v.Stage(l.Stage).Count
 		l.Provisional = !reader.IsZero() && v.Registry.MayReferee(reader, j.Account)
 		l.Owner = owns(v, j, reader)
-		l.named, l.native = j.Sampled(), task.PlatformOf(spec.MeterOf(uint8(number))).Native()
+		l.named = j.Sampled()
+		l.native = v.Work.Native(l.Stage)
 	})
 	return l, cmp.Or(err, missing)
 }

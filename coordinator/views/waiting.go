@@ -181,7 +181,7 @@ func waitsForLast(v *state.State, id task.StageID, j *state.Job, spec *task.JobS
 	st := v.Stage(id)
 	proved, waiting := spec.Prove != nil && st.Level == 0, v.WaitingCount(id) > 0
 	sameClass := ""
-	if task.PlatformOf(spec.MeterOf(st.Level)).Native() && !spec.AnyClass(st.Level) && v.Work.Pool(id) != pinned.All {
+	if v.Work.Native(id) && !spec.AnyClass(st.Level) && v.Work.Pool(id) != pinned.All {
 		sameClass = " and the same CPU class as the machines that already ran them"
 	}
 	switch {
