@@ -15,7 +15,7 @@ func TestFoundIsToldOnce(t *testing.T) {
 	r := &run{Agent: &Agent{cfg: Config{Logger: slog.New(slog.DiscardHandler), Observe: func(e Event) { told = append(told, e.Text) }}}}
 	first := protocol.Found{Project: "p", App: "a", Job: task.JobID{1}, Index: 7, Barred: true}
 	second := protocol.Found{Project: "p", App: "a", Job: task.JobID{1}, Index: 9, Barred: true}
-	onTrial := protocol.Found{Project: "p", App: "a", Job: task.JobID{1}, Index: 5, Trials: 10}
+	onTrial := protocol.Found{Project: "p", App: "a", Job: task.JobID{1}, Index: 5}
 	for _, f := range []*protocol.Found{nil, &onTrial, &first, &first, nil, nil, &second, &second, nil} {
 		r.found(f)
 	}

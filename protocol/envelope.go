@@ -187,7 +187,7 @@ func Certify(account ed25519.PrivateKey, host task.Key) []byte {
 
 // VerifyCertificate reports whether an account certified a host.
 func VerifyCertificate(account, host task.Key, signature []byte) bool {
-	return len(signature) == ed25519.SignatureSize && ed25519.Verify(account[:], certificate(host), signature)
+	return ed25519.Verify(account[:], certificate(host), signature)
 }
 
 func certificate(host task.Key) []byte {
@@ -201,8 +201,7 @@ func SignVersion(account ed25519.PrivateKey, project, app string, program task.D
 
 // VerifyVersion reports whether a publisher signed a program.
 func VerifyVersion(account task.Key, project, app string, program task.Digest, meter uint16, signature []byte) bool {
-	return len(signature) == ed25519.SignatureSize &&
-		ed25519.Verify(account[:], versionText(project, app, program, meter), signature)
+	return ed25519.Verify(account[:], versionText(project, app, program, meter), signature)
 }
 
 func versionText(project, app string, program task.Digest, meter uint16) []byte {
@@ -230,7 +229,7 @@ func SignRead(key ed25519.PrivateKey, cluster task.ClusterID, path string, at ta
 
 // VerifyRead reports whether a key signed a reading.
 func VerifyRead(key task.Key, cluster task.ClusterID, path string, at task.Millis, signature []byte) bool {
-	return len(signature) == ed25519.SignatureSize && ed25519.Verify(key[:], readText(cluster, path, at), signature)
+	return ed25519.Verify(key[:], readText(cluster, path, at), signature)
 }
 
 func readText(cluster task.ClusterID, path string, at task.Millis) []byte {

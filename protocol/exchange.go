@@ -149,7 +149,7 @@ type Report struct {
 	Outputs []byte         `msgpack:"o,omitempty"` // the canonical list of outputs (task.OutputList)
 	Inline  [][]byte       `msgpack:"b,omitempty"` // the outputs' bytes in the order of the list; left out where they were uploaded before
 	States  []byte         `msgpack:"s,omitempty"` // what the program went through, where it can be saved (task.Trail)
-	Nonce   uint64         `msgpack:"z,omitempty"` // drawn at random, once for each result: whether others check it depends on this, too
+	Nonce   uint64         `msgpack:"z,omitempty"` // random, once for each result; only coordinators before cluster version 5 read it, for their lots
 	// Refuted are attempts at the same task whose results are wrong, in place of a result: by a referee that ran as
 	// much of the task as shows it.
 	Refuted []task.AttemptID `msgpack:"r,omitempty"`
@@ -236,7 +236,6 @@ type Found struct {
 	Returned task.Digest `msgpack:"r"` // digest of the list of outputs
 	Accepted task.Digest `msgpack:"a"`
 	At       task.Millis `msgpack:"t"`
-	Trials   uint8       `msgpack:"k"` // always 0
 	Barred   bool        `msgpack:"b"` // it gets nothing more of the program, or for a week of its publisher
 }
 

@@ -182,11 +182,6 @@ func (e *Estimate) Add(o Estimate) {
 	e.Wrong, e.Variance, e.Found = e.Wrong+o.Wrong, e.Variance+o.Variance, e.Found+o.Found
 }
 
-// Sub takes another estimate out again.
-func (e *Estimate) Sub(o Estimate) {
-	e.Wrong, e.Variance, e.Found = e.Wrong-o.Wrong, e.Variance-o.Variance, e.Found-o.Found
-}
-
 // finds reports whether a check at a rate found a wrong result, or would have. What a checker would have said who was
 // not asked is not known; the lot decides that, too.
 func (d *Detection) finds(w *Wrong, rate Rate) bool {
