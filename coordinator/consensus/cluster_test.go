@@ -288,7 +288,9 @@ func TestLeaderIsLostWhileAThirdMemberIsPromoted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2)
 		defer c.stop()
-		first, second, third := c.members[0], c.members[1], newMember("node-3")
+		first := c.members[0]
+		second := c.members[1]
+		third := newMember("node-3")
 		c.members = append(c.members, third)
 		c.start(third)
 		c.must(first.node.AddNonvoter(t.Context(), third.name, string(third.name)))
