@@ -1,11 +1,15 @@
 # shellcheck shell=bash
 # Environments, built from real packages on PyPI and conda-forge.
 
-check short requirements "$RUNTIME $LIBRARY $AGENT $(script_files 'environment*')"
+check short requirements "$PYTHON $AGENT $(script_files 'environment*')"
 requirements() {
   need_compilers
   step "scripts with requirements, locally and on a cluster"
   tests ./cmd/sheaf -run "$(scripts environment environment_layout environment_links environment_slurm environment_sweep)" -args -long
+
+  step "a function, in the environment that those scripts have built"
+  need_sheaf
+  SHEAF_PROGRAM=$BUILT/sheaf PYTHONPATH=$PWD/publisher/python env --chdir "$OUTPUT" python3 -B "$PWD/publisher/python/tests/in_environment.py"
 }
 
 check long building test:addons/environments/{resolve,layers}

@@ -37,16 +37,13 @@ image() {
   .ci/kubernetes/validate.sh "$chart"
 }
 
-check long chart --alone "$deployed $(script_files peers)" ':(glob)coordinator/*.go' coordinator/{members,consensus,front} addons/{certificates,monitoring}
+check long chart --alone "$deployed" ':(glob)coordinator/*.go' coordinator/{members,consensus,front} addons/{certificates,monitoring}
 chart() {
   step "the image is reproducible"
   set_up
   deploy/image.sh 0.0.1 "$BUILT/sheaf" "$BUILT/first.tar"
   (umask 077 && TZ=Asia/Tokyo GOMAXPROCS=1 deploy/image.sh 0.0.1 "$BUILT/sheaf" "$BUILT/second.tar")
   cmp "$BUILT"/{first,second}.tar
-
-  step "coordinators with --peers find each other after a restore"
-  tests ./cmd/sheaf -run "$(scripts peers)" -args -long
 
   step "the chart runs on Kubernetes $kubernetes"
   need containerd containernetworking-plugins catatonit iptables

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # A cluster replaces a BOINC project's server.
 
-check long clients "$NODE $HARNESS" go:addons/boinc lab/boinctest lab/trials/orbit
+check short clients "$NODE $HARNESS" go:addons/boinc lab/boinctest lab/trials/orbit
 clients() {
   need boinc-client gcc libc6-dev
   need_lab

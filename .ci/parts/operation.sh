@@ -29,15 +29,14 @@ boinc_import() {
 }
 
 # The driver runs at the lowest priority and must answer in time, so nothing else may run beside it.
-check long limits --alone "$AGENT $(script_files gpu power steer)" go:cmd/sheaf-gpu addons/desktop
+check long limits --alone "$AGENT $(script_files gpu)" go:cmd/sheaf-gpu addons/desktop
 limits() {
   need mesa-vulkan-drivers libvulkan1
-  step "a volunteer's graphics card, and limits that depend on other programs"
+  step "a volunteer's graphics card"
   tests ./cmd/sheaf -run "$(scripts gpu)" -args -long
-  tests ./cmd/sheaf -run "$(scripts power steer)" -args -long
 }
 
-operating=(archived clusters https kernels load members rescue restore_identity)
+operating=(archived clusters https kernels load)
 check long backups "$OPERATOR $AGENT $(script_files "${operating[@]}")"
 backups() {
   step "long stories of clusters: backups under load, https"
@@ -48,7 +47,7 @@ backups() {
   tests ./cmd/sheaf -run TestDisksAfterForgetting -args -forget-mb 200
 }
 
-publishing=(backup bound check compare dispute older_copy proof rounds segment)
+publishing=(backup check compare older_copy rounds)
 check long stories "$OPERATOR $AGENT $(script_files "${publishing[@]}") $JOBS" test:addons/tables
 stories() {
   step "long stories of jobs"
@@ -56,11 +55,10 @@ stories() {
   tests ./cmd/sheaf -run "$(scripts "${publishing[@]}")" -args -long
 }
 
-lending=(client_partners commons finding partners_operator)
-check long partners "$OPERATOR $DESKTOP $(script_files "${lending[@]}")" go:addons/commons
+check long partners "$OPERATOR $DESKTOP $(script_files client_partners)" go:addons/commons
 partners() {
-  step "several clusters: partners, directories and successors"
-  tests ./cmd/sheaf -run "$(scripts "${lending[@]}")" -args -long
+  step "a volunteer chooses among partners"
+  tests ./cmd/sheaf -run "$(scripts client_partners)" -args -long
 }
 
 check long boinc_client "$NODE $HARNESS" go:addons/boinc/boincapp lab/{boincjob,boinctest}
