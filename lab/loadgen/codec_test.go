@@ -2,7 +2,8 @@ package loadgen
 
 import (
 	"bytes"
-	"crypto/ed25519"
+	"cmp"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -10,46 +11,6 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
-
-func attempts(n int) []attempt {
-	var list []attempt
-	for i := range n {
-		id := task.AttemptID(1) << (i % 40)
-		list = append(list, attempt{id: id, index: uint64(i) * 1000, sum: task.Sum([]byte{byte(i)})})
-	}
-	return list
-}
-
-// What is written by hand is what package wire would write.
-func TestEncodesAsTheProtocolDoes(t *testing.T) {
-	for _, c := range []struct{ report, hold, want, size int }{
-		{0, 0, 1, 64}, {1, 0, 32, 64}, {15, 3, 127, 10}, {16, 0, 128, 300}, {256, 40, 256, 64}, {0, 4000, 0, 64}, {2, 0, 1, 65536}, {2, 1, 1, 65537},
-	} {
-		e := newEncoder(facts(""), "", func(task.Digest) int { return c.size })
-		report, hold := attempts(c.report), attempts(c.hold)
-		x := protocol.Exchange{Want: uint16(c.want), AllowAll: true, Facts: facts(""), Private: true}
-		for i, a := range report {
-			out := AppendAnswer(nil, a.sum, c.size)
-			r := protocol.Report{Attempt: a.id, Task: a.sum, Work: answerWork, Outputs: e.sizes.list(a.sum).Encode(), Inline: [][]byte{out}, Nonce: nonce(a.sum)}
-			if c.size > protocol.MaxInline {
-				report[i].uploaded, r.Inline = task.Sum(out), nil
-			}
-			x.Reports = append(x.Reports, r)
-		}
-		for _, a := range hold {
-			x.Held = append(x.Held, a.id)
-		}
-		payload := e.exchange(nil, report, hold, c.want)
-		if want := wire.Marshal(&x); !bytes.Equal(payload, want) {
-			t.Errorf("%+v: got the exchange %x, want %x", c, payload, want)
-		}
-		v := protocol.Envelope{Version: protocol.Version, Session: 1 << 60, Opened: 1 << 40, Number: 300, Purpose: protocol.PurposeExchange, Payload: payload}
-		v.Sign(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
-		if got, want := e.envelope(nil, &v), wire.Marshal(&v); !bytes.Equal(got, want) {
-			t.Errorf("%+v: got the envelope %x, want %x", c, got, want)
-		}
-	}
-}
 
 // sampleReply is an answer with everything in it.
 func sampleReply(n int) *protocol.Reply {
@@ -68,34 +29,20 @@ func sampleReply(n int) *protocol.Reply {
 	return &protocol.Reply{Exchange: x}
 }
 
-// same compares what was read by hand with what package protocol reads.
+// same compares what a host has read with what package protocol reads.
 func same(t *testing.T, r *reply, want *protocol.Reply) {
 	t.Helper()
-	if want.Error != nil || r.refused != nil {
-		if want.Error == nil || r.refused == nil || *r.refused != *want.Error {
-			t.Errorf("got the refusal %+v, want %+v", r.refused, want.Error)
+	if !reflect.DeepEqual(r.Refused, want.Error) {
+		t.Errorf("got the refusal %+v, want %+v", r.Refused, want.Error)
+	}
+	got, x := &r.Exchange, cmp.Or(want.Exchange, &protocol.ExchangeReply{})
+	if !slices.Equal(got.Acks, x.Acks) || got.Leader != x.Leader || len(got.Attempts) != len(x.Attempts) {
+		t.Fatalf("got %+v, want %+v", got, x)
+	}
+	for i, a := range got.Attempts {
+		if w := x.Attempts[i]; a.ID != w.ID || a.Sum != w.Sum || a.Index != w.Task.Index || got.Levels[a.Level].Job != w.Task.Job {
+			t.Errorf("got the attempt %+v, want %+v", a, w)
 		}
-	}
-	x := want.Exchange
-	if x == nil {
-		x = &protocol.ExchangeReply{}
-	}
-	var acks []byte
-	for _, a := range x.Acks {
-		acks = append(acks, byte(a))
-	}
-	var list []attempt
-	for i := range x.Attempts {
-		a := attempt{id: x.Attempts[i].ID, index: x.Attempts[i].Task.Index, sum: x.Attempts[i].Sum}
-		if i < len(r.attempts) {
-			if a.job = r.attempts[i].job; r.jobs[a.job] != x.Attempts[i].Task.Job {
-				t.Errorf("attempt %d is of job %s, want %s", a.id, r.jobs[a.job], x.Attempts[i].Task.Job)
-			}
-		}
-		list = append(list, a)
-	}
-	if !bytes.Equal(r.acks, acks) || string(r.leader) != string(x.Leader) || !slices.Equal(r.attempts, list) {
-		t.Errorf("got %+v, want %+v", r, x)
 	}
 }
 
@@ -155,21 +102,16 @@ func FuzzReply(f *testing.F) {
 	})
 }
 
-func TestEncodesOneAllowedProject(t *testing.T) {
-	got := newEncoder(facts(""), "steady", nil).exchange(nil, nil, nil, 1)
-	if want := wire.Marshal(&protocol.Exchange{Want: 1, Allow: []string{"steady"}, Facts: facts(""), Private: true}); !bytes.Equal(got, want) {
-		t.Errorf("got %x, want %x", got, want)
-	}
-}
-
 func BenchmarkExchange(b *testing.B) {
-	e, list := newEncoder(facts(""), "", nil), attempts(32)
 	answer := payload(sampleReply(32))
-	var out []byte
 	var r reply
 	b.ReportAllocs()
 	for b.Loop() {
-		out = e.exchange(out[:0], list, nil, 32)
+		x := protocol.Exchange{Reports: make([]protocol.Report, 32)}
+		for i := range x.Reports {
+			x.Reports[i] = new(attempt).report(DefaultOutputSize)
+		}
+		wire.Marshal(&x)
 		if err := r.decode(answer); err != nil {
 			b.Fatal(err)
 		}

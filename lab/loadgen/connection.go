@@ -4,10 +4,9 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net"
+	"net/http"
 	"strconv"
 	"time"
 
@@ -17,30 +16,24 @@ import (
 const (
 	dialTimeout   = 2 * time.Second
 	answerTimeout = 10 * time.Second // for a whole request; then it is sent again
-	maxHeaderLine = 8 << 10
-
-	statusNoContent = 204
+	postTimeout   = 2 * time.Minute  // BOINC's own server can keep a client waiting for long
 )
 
-// errHTTP is wrapped by errors about answers that are no HTTP this package
-// understands.
-var errHTTP = errors.New("not an HTTP response")
-
-// connection is one HTTP/1.1 connection that stays open. Its zero value is
-// closed. It is used by one goroutine.
-type connection struct {
+// Connection is one HTTP/1.1 connection that stays open. An http.Client would add two goroutines to it, whose CPU time the
+// servers would lack. Its zero value is closed. It is used by one goroutine.
+type Connection struct {
 	address string
 	conn    net.Conn
 	unwatch func() bool
 	in      *bufio.Reader
-	body    []byte
+	body    bytes.Buffer
 	status  int  // of the last answer
 	closing bool // the last answer said that the coordinator closes the connection
 }
 
 // open connects to an address, unless it is connected to it already. The end
 // of ctx ends whatever the connection is at.
-func (c *connection) open(ctx context.Context, address string) error {
+func (c *Connection) open(ctx context.Context, address string) error {
 	if c.conn != nil && c.address == address {
 		return nil
 	}
@@ -60,20 +53,20 @@ func (c *connection) open(ctx context.Context, address string) error {
 }
 
 // watch has the end of ctx end whatever the connection is at, until rest or close.
-func (c *connection) watch(ctx context.Context) {
+func (c *Connection) watch(ctx context.Context) {
 	if conn := c.conn; conn != nil {
 		c.unwatch = context.AfterFunc(ctx, func() { _ = conn.Close() }) // wakes up whoever reads
 	}
 }
 
 // rest keeps the connection for another watch, unless the end of ctx has closed it.
-func (c *connection) rest() {
+func (c *Connection) rest() {
 	if c.conn != nil && !c.unwatch() {
 		c.close()
 	}
 }
 
-func (c *connection) close() {
+func (c *Connection) close() {
 	if c.conn == nil {
 		return
 	}
@@ -92,7 +85,7 @@ func appendPost(b, body []byte) []byte {
 
 // exchange sends the parts of a request and returns the body of the answer, which is good until the next call. After an
 // error the connection is closed.
-func (c *connection) exchange(timeout time.Duration, request ...[]byte) (answer []byte, err error) {
+func (c *Connection) exchange(timeout time.Duration, request ...[]byte) (answer []byte, err error) {
 	err = c.conn.SetDeadline(time.Now().Add(timeout))
 	if err == nil {
 		_, err = (*net.Buffers)(&request).WriteTo(c.conn)
@@ -107,98 +100,29 @@ func (c *connection) exchange(timeout time.Duration, request ...[]byte) (answer 
 }
 
 // answer reads one answer.
-func (c *connection) answer() ([]byte, error) {
-	line, err := c.line()
+func (c *Connection) answer() ([]byte, error) {
+	res, err := http.ReadResponse(c.in, nil)
 	if err != nil {
 		return nil, err
 	}
-	status, ok := bytes.CutPrefix(line, []byte("HTTP/1.1 "))
-	c.status, err = strconv.Atoi(string(status[:min(3, len(status))]))
-	if !ok || err != nil {
-		return nil, fmt.Errorf("%w: it begins with %q", errHTTP, line)
-	}
-	size, chunked := -1, false
-	if c.status == statusNoContent {
-		size = 0
-	}
-	c.closing = false
-	for {
-		if line, err = c.line(); err != nil {
-			return nil, err
-		}
-		name, value, _ := bytes.Cut(line, []byte(":"))
-		value = bytes.TrimSpace(value)
-		switch {
-		case len(line) == 0:
-			return c.content(size, chunked)
-		case bytes.EqualFold(name, []byte("Content-Length")):
-			if size, err = strconv.Atoi(string(value)); err != nil || size < 0 {
-				return nil, fmt.Errorf("%w: invalid length %q", errHTTP, value)
-			}
-		case bytes.EqualFold(name, []byte("Transfer-Encoding")):
-			chunked = bytes.EqualFold(value, []byte("chunked"))
-		case bytes.EqualFold(name, []byte("Connection")):
-			c.closing = bytes.EqualFold(value, []byte("close"))
-		}
-	}
+	defer res.Body.Close()
+	c.status = res.StatusCode
+	c.closing = res.Close
+	c.body.Reset()
+	_, err = c.body.ReadFrom(http.MaxBytesReader(nil, res.Body, protocol.MaxReply+1<<10))
+	return c.body.Bytes(), err
 }
 
-// content reads the body behind the headers.
-func (c *connection) content(size int, chunked bool) ([]byte, error) {
-	c.body = c.body[:0]
-	if !chunked {
-		if size < 0 {
-			return nil, fmt.Errorf("%w: the length is missing", errHTTP)
-		}
-		err := c.read(size)
-		return c.body, err
-	}
-	for {
-		line, err := c.line()
-		if err != nil {
-			return nil, err
-		}
-		n, err := strconv.ParseUint(string(line), 16, 31)
-		if err != nil {
-			return nil, fmt.Errorf("%w: a chunk of %q bytes", errHTTP, line)
-		}
-		if err := c.read(int(n)); err != nil {
-			return nil, err
-		}
-		if line, err = c.line(); err != nil {
-			return nil, err
-		}
-		if len(line) > 0 {
-			return nil, fmt.Errorf("%w: %q after a chunk", errHTTP, line)
-		}
-		if n == 0 {
-			return c.body, nil
-		}
-	}
-}
-
-// read appends n bytes to the body.
-func (c *connection) read(n int) error {
-	was := len(c.body)
-	if n > protocol.MaxReply+1<<10-was {
-		return fmt.Errorf("%w: more than %d bytes", errHTTP, protocol.MaxReply)
-	}
-	if cap(c.body) < was+n {
-		c.body = append(make([]byte, 0, was+n+was/2), c.body...)
-	}
-	c.body = c.body[:was+n]
-	_, err := io.ReadFull(c.in, c.body[was:])
-	return err
-}
-
-// line reads a line without its end; it is good until the next read.
-func (c *connection) line() ([]byte, error) {
-	line, err := c.in.ReadSlice('\n')
-	switch {
-	case err != nil && !errors.Is(err, bufio.ErrBufferFull):
+// Post sends a body to HOST:PORT, and returns the body of an answer with status 200, which is good until the next call.
+// The end of ctx closes the connection.
+func (c *Connection) Post(ctx context.Context, address, path string, body []byte) ([]byte, error) {
+	if err := c.open(ctx, address); err != nil {
 		return nil, err
-	case err != nil || len(line) > maxHeaderLine:
-		return nil, fmt.Errorf("%w: a line of more than %d bytes", errHTTP, maxHeaderLine)
 	}
-	return bytes.TrimRight(line, "\r\n"), nil
+	head := fmt.Appendf(nil, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n", path, address, len(body))
+	answer, err := c.exchange(postTimeout, head, body)
+	if err == nil && c.status != http.StatusOK {
+		return nil, fmt.Errorf("%s answered with status %d", path, c.status)
+	}
+	return answer, err
 }

@@ -8,10 +8,9 @@
 // of every report that was accepted. Audit compares the receipts with what the
 // cluster shows of released tasks (R1, C1).
 //
-// The cost of a load counts against what is measured with it, so the loop of a
-// host is made by hand: one connection to the leader and one for uploads, with
-// HTTP and msgpack written and read in reused buffers. Tests compare both with
-// package protocol's own.
+// The cost of a load counts against what is measured with it, so a host keeps
+// bare connections, one to the leader and one for uploads, and decodes only
+// those fields of a reply that it needs.
 //
 // Run and Drain own one goroutine a host until they return; nothing else here
 // starts one. The package writes no file and obeys no pause: it is no

@@ -1,11 +1,11 @@
 package loadgen
 
 import (
-	"bytes"
 	"context"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -42,7 +42,6 @@ type host struct {
 	account ed25519.PrivateKey
 	public  task.Key
 	region  task.Region
-	encoder *encoder
 	session task.SessionID
 	number  uint64 // of the last request
 	node    int    // which coordinator it asks
@@ -57,20 +56,11 @@ type host struct {
 	counts   counts
 	taken    Histogram // how long exchanges took
 
-	conn     connection
-	uploads  []connection // by coordinator; uploads to node use conn
+	conn     Connection
+	uploads  []Connection // by coordinator; uploads to node use conn
 	refusals []backoff    // by coordinator
 	request  []byte       // the last one, as it is sent
 	reply    reply
-}
-
-// room is what a request is made in. Few are enough for all hosts, so they stay in the processor's
-// cache, which has no room for hundreds.
-type room struct {
-	payload  []byte
-	envelope []byte
-	output   []byte
-	frame    bytes.Buffer
 }
 
 // counts are read while a load runs.
@@ -86,21 +76,19 @@ type counts struct {
 
 func (h *host) enrol(ctx context.Context) error {
 	public := protocol.PublicKey(h.account)
-	h.seal(protocol.PurposeEnrol, &room{payload: wire.Marshal(&protocol.Enrol{
+	h.seal(protocol.PurposeEnrol, &protocol.Enrol{
 		Account: public, AccountName: "load", HostName: "load",
 		Certificate: protocol.Certify(h.account, h.public), Facts: facts(h.region),
-	})})
+	})
 	return h.send(ctx)
 }
 
 // run exchanges until stop is closed.
 func (h *host) run(ctx context.Context, stop <-chan struct{}) error {
 	h.stop = stop
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for {
 		wait, late := h.pace.turn(time.Since(h.start))
-		if !pause(ctx, stop, timer, wait) {
+		if !pause(ctx, stop, wait) {
 			return ctx.Err()
 		}
 		sent := time.Now()
@@ -108,14 +96,14 @@ func (h *host) run(ctx context.Context, stop <-chan struct{}) error {
 			return err
 		}
 		h.taken.Add(time.Since(sent) - h.away + late)
-		if len(h.held) == 0 && !pause(ctx, stop, timer, idleAfter) {
+		if len(h.held) == 0 && !pause(ctx, stop, idleAfter) {
 			return ctx.Err()
 		}
 	}
 }
 
 // pause waits; it returns false when that is over before its time.
-func pause(ctx context.Context, stop <-chan struct{}, timer *time.Timer, d time.Duration) bool {
+func pause(ctx context.Context, stop <-chan struct{}, d time.Duration) bool {
 	if d <= 0 {
 		select {
 		case <-stop:
@@ -124,21 +112,18 @@ func pause(ctx context.Context, stop <-chan struct{}, timer *time.Timer, d time.
 			return ctx.Err() == nil
 		}
 	}
-	timer.Reset(d)
 	select {
 	case <-ctx.Done():
 		return false
 	case <-stop:
 		return false
-	case <-timer.C:
+	case <-time.After(d):
 		return true
 	}
 }
 
 // drain reports what counts, and takes what is missing.
 func (h *host) drain(ctx context.Context) error {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for {
 		missing := max(0, h.load.remaining.Load())
 		if missing == 0 && h.reportable() == 0 {
@@ -149,7 +134,7 @@ func (h *host) drain(ctx context.Context) error {
 		}
 		got := h.reportable()
 		h.load.remaining.Add(-int64(got))
-		if got == 0 && !pause(ctx, nil, timer, idleAfter) {
+		if got == 0 && !pause(ctx, nil, idleAfter) {
 			return ctx.Err()
 		}
 	}
@@ -170,21 +155,27 @@ func (h *host) reportable() int {
 
 // exchange reports what is held and takes up to want new tasks.
 func (h *host) exchange(ctx context.Context, want int) error {
-	n := h.reportable()
+	cfg, n := &h.load.cfg, h.reportable()
+	x := protocol.Exchange{Reports: make([]protocol.Report, n), Want: uint16(want), AllowAll: cfg.Project == "", Facts: facts(h.region), Private: true}
+	if !x.AllowAll {
+		x.Allow = []string{cfg.Project}
+	}
 	for i := range n {
-		if err := h.upload(ctx, &h.held[i]); err != nil {
+		a := &h.held[i]
+		if err := h.upload(ctx, a); err != nil {
 			return err
 		}
+		x.Reports[i] = a.report(h.load.sizes.of(a.sum))
 	}
-	r := h.load.rooms.Get().(*room)
-	r.payload = h.encoder.exchange(r.payload[:0], h.held[:n], h.held[n:], want)
-	h.seal(protocol.PurposeExchange, r)
-	h.load.rooms.Put(r)
+	for _, a := range h.held[n:] {
+		x.Held = append(x.Held, a.id)
+	}
+	h.seal(protocol.PurposeExchange, &x)
 	if err := h.send(ctx); err != nil {
 		return err
 	}
-	if len(h.reply.acks) != n {
-		return fmt.Errorf("%w: %d acknowledgements of %d reports", errReply, len(h.reply.acks), n)
+	if acks := len(h.reply.Exchange.Acks); acks != n {
+		return fmt.Errorf("%w: %d acknowledgements of %d reports", errReply, acks, n)
 	}
 	return h.take(n)
 }
@@ -199,66 +190,49 @@ func (h *host) keep(r receipt) {
 
 // take does what the answer to an exchange with n reports says.
 func (h *host) take(n int) error {
-	for i := range h.reply.attempts {
-		a := &h.reply.attempts[i]
-		job, ok := h.load.jobs[h.reply.jobs[a.job]]
-		if !ok {
-			return fmt.Errorf("attempt %d belongs to job %s, which is not part of this load test", a.id, h.reply.jobs[a.job])
-		}
-		a.job = job
-	}
-	accepted := 0
-	for i, ack := range h.reply.acks {
-		if protocol.Ack(ack) != protocol.AckAccepted {
+	x, accepted := &h.reply.Exchange, 0
+	for i, ack := range x.Acks {
+		if ack != protocol.AckAccepted {
 			h.counts.others[ack].Add(1)
 			continue
 		}
 		h.keep(receipt{id: h.held[i].id, index: uint32(h.held[i].index), job: h.held[i].job})
 		accepted++
 	}
-	h.held = append(h.held[:0], h.held[n:]...)
-	h.held = append(h.held, h.reply.attempts...)
+	h.held = slices.Delete(h.held, 0, n)
+	for _, a := range x.Attempts {
+		job, ok := h.load.jobs[x.Levels[a.Level].Job]
+		if !ok {
+			return fmt.Errorf("attempt %d belongs to job %s, which is not part of this load test", a.ID, x.Levels[a.Level].Job)
+		}
+		h.held = append(h.held, attempt{id: a.ID, index: a.Index, job: job, sum: a.Sum})
+	}
 	h.counts.exchanges.Add(1)
 	h.counts.accepted.Add(uint64(accepted))
-	h.counts.handed.Add(uint64(len(h.reply.attempts)))
+	h.counts.handed.Add(uint64(len(x.Attempts)))
 	if accepted > 0 {
 		h.load.accepted()
 	}
-	h.follow()
+	if leader := slices.IndexFunc(h.load.cfg.Nodes, func(n Node) bool { return n.Name == x.Leader }); leader >= 0 {
+		h.node = leader
+	}
 	return nil
 }
 
-// follow turns to the leader that the last answer named.
-func (h *host) follow() {
-	nodes := h.load.cfg.Nodes
-	if len(h.reply.leader) == 0 || string(h.reply.leader) == string(nodes[h.node].Name) {
-		return
-	}
-	for i := range nodes {
-		if string(nodes[i].Name) == string(h.reply.leader) {
-			h.node = i
-		}
-	}
-}
-
-// seal makes the next request of the session, of the payload in a room.
-func (h *host) seal(purpose protocol.Purpose, r *room) {
+// seal makes the next request of the session.
+func (h *host) seal(purpose protocol.Purpose, payload any) {
 	h.number++
 	e := protocol.Envelope{
 		Version: protocol.Version, Cluster: h.load.cfg.Cluster, Key: h.public, Session: h.session, Opened: h.load.cfg.Opened,
-		Number: h.number, Purpose: purpose, Payload: r.payload,
+		Number: h.number, Purpose: purpose, Payload: wire.Marshal(payload),
 	}
 	e.Signature = signatures.Sign(h.key, e.Sum())
-	r.envelope = h.encoder.envelope(r.envelope[:0], &e)
-	r.frame.Reset()
-	_ = wire.WriteFrame(&r.frame, protocol.FrameEnvelope, r.envelope) // a buffer takes everything
-	h.request = appendPost(h.request[:0], r.frame.Bytes())
+	h.request = appendPost(h.request[:0], e.Encode())
 }
 
 // send sends the request, the same bytes again and again, here and there, until
 // it is answered (R2).
 func (h *host) send(ctx context.Context) error {
-	var timer *time.Timer
 	h.away = 0
 	for began := time.Now(); ; h.counts.repeated.Add(1) {
 		err := h.try(ctx)
@@ -278,18 +252,14 @@ func (h *host) send(ctx context.Context) error {
 		if refused == nil || refused.Code == protocol.CodeNoLeader {
 			h.node = (h.node + 1) % len(h.load.cfg.Nodes)
 		}
-		if timer == nil {
-			timer = time.NewTimer(0)
-			defer timer.Stop()
-		}
 		if refused == nil || refused.Code != protocol.CodeOverloaded {
-			pause(ctx, nil, timer, retryAfter)
+			pause(ctx, nil, retryAfter)
 			continue
 		}
 		h.counts.sentAway.Add(1)
 		from := time.Now()
-		if !pause(ctx, h.stop, timer, time.Duration(refused.RetryMillis)*time.Millisecond) { // the request still counts
-			pause(ctx, nil, timer, min(sentAwayAtEnd, time.Duration(refused.RetryMillis)*time.Millisecond))
+		if !pause(ctx, h.stop, time.Duration(refused.RetryMillis)*time.Millisecond) { // the request still counts
+			pause(ctx, nil, min(sentAwayAtEnd, time.Duration(refused.RetryMillis)*time.Millisecond))
 		}
 		h.away += time.Since(from)
 		began = time.Now()
@@ -316,8 +286,8 @@ func (h *host) try(ctx context.Context) error {
 	if err := h.reply.decode(payload); err != nil {
 		return err
 	}
-	if h.reply.refused != nil {
-		return h.reply.refused
+	if h.reply.Refused != nil {
+		return h.reply.Refused
 	}
 	return nil
 }

@@ -80,11 +80,12 @@ func (c *Config) validate() error {
 // Load is a number of simulated hosts. Enrol comes first, then Run, any number
 // of times, then Drain, then Audit.
 type Load struct {
-	cfg   Config
-	jobs  map[task.JobID]uint16 // their places in Config.Jobs
-	hosts []*host
-	rooms sync.Pool // of *room
-	began time.Time
+	cfg     Config
+	jobs    map[task.JobID]uint16 // their places in Config.Jobs
+	hosts   []*host
+	sizes   sizes
+	outputs sync.Pool // of *[]byte, for uploads: a few buffers serve all hosts, so they stay in the processor's cache
+	began   time.Time
 
 	avoidUntil []atomic.Int64 // by node: until when it gets no uploads, in ns from began
 
@@ -105,40 +106,30 @@ func New(cfg Config) (*Load, error) {
 		return nil, err
 	}
 	cfg.Patience = cmp.Or(cfg.Patience, time.Minute)
-	l := &Load{cfg: cfg, jobs: map[task.JobID]uint16{}, began: time.Now(), target: task.MaxTasks, avoidUntil: make([]atomic.Int64, len(cfg.Nodes))}
-	l.rooms.New = func() any { return new(room) }
+	l := &Load{cfg: cfg, sizes: cfg.OutputSize, jobs: map[task.JobID]uint16{}, began: time.Now(), target: task.MaxTasks, avoidUntil: make([]atomic.Int64, len(cfg.Nodes))}
+	l.outputs.New = func() any { return new([]byte) }
 	for k, id := range cfg.Jobs {
 		l.jobs[id] = uint16(k)
 	}
 	for i := range cfg.Hosts {
-		h := &host{load: l, node: i % len(cfg.Nodes), uploads: make([]connection, len(cfg.Nodes)), refusals: make([]backoff, len(cfg.Nodes))}
+		h := &host{load: l, node: i % len(cfg.Nodes), uploads: make([]Connection, len(cfg.Nodes)), refusals: make([]backoff, len(cfg.Nodes))}
 		if n := len(cfg.Regions); n > 0 {
 			h.region = cfg.Regions[i%n]
 		}
-		h.encoder = newEncoder(facts(h.region), cfg.Project, cfg.OutputSize)
-		var err error
-		if h.key, err = newKey(cfg.Random); err != nil {
-			return nil, err
+		var drawn struct {
+			Key, Account [ed25519.SeedSize]byte
+			Session      task.SessionID
 		}
-		if h.account, err = newKey(cfg.Random); err != nil {
-			return nil, err
+		if err := binary.Read(cfg.Random, binary.BigEndian, &drawn); err != nil {
+			return nil, fmt.Errorf("load: generating keys: %w", err)
 		}
-		var session [8]byte
-		if _, err := io.ReadFull(cfg.Random, session[:]); err != nil {
-			return nil, fmt.Errorf("load: generating a session: %w", err)
-		}
-		h.public, h.session = protocol.PublicKey(h.key), task.SessionID(binary.BigEndian.Uint64(session[:]))
+		h.key = ed25519.NewKeyFromSeed(drawn.Key[:])
+		h.account = ed25519.NewKeyFromSeed(drawn.Account[:])
+		h.public = protocol.PublicKey(h.key)
+		h.session = drawn.Session
 		l.hosts = append(l.hosts, h)
 	}
 	return l, nil
-}
-
-func newKey(random io.Reader) (ed25519.PrivateKey, error) {
-	seed := make([]byte, ed25519.SeedSize)
-	if _, err := io.ReadFull(random, seed); err != nil {
-		return nil, fmt.Errorf("load: generating a key: %w", err)
-	}
-	return ed25519.NewKeyFromSeed(seed), nil
 }
 
 // Enrol makes all hosts known to the cluster.

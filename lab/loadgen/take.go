@@ -3,7 +3,6 @@ package loadgen
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -35,14 +34,12 @@ const takers = 64
 
 // hold takes tasks until so many are held.
 func (h *host) hold(ctx context.Context, n int) error {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for len(h.held) < n {
 		before := len(h.held)
 		if err := h.exchange(ctx, min(h.load.cfg.Batch, n-before)); err != nil {
 			return err
 		}
-		if len(h.held) == before && !pause(ctx, nil, timer, idleAfter) {
+		if len(h.held) == before && !pause(ctx, nil, idleAfter) {
 			return ctx.Err()
 		}
 	}

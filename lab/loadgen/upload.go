@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"time"
@@ -44,21 +45,19 @@ func (b *backoff) extend() {
 
 // upload sends the output of an attempt to a coordinator, unless the output fits into the report or was sent before.
 func (h *host) upload(ctx context.Context, a *attempt) error {
-	size := h.encoder.sizes.of(a.sum)
+	size := h.load.sizes.of(a.sum)
 	if size <= protocol.MaxInline || !a.uploaded.IsZero() {
 		return nil
 	}
-	r := h.load.rooms.Get().(*room)
-	defer h.load.rooms.Put(r)
-	r.output = AppendAnswer(r.output[:0], a.sum, size)
-	digest := task.Sum(r.output)
+	output := h.load.outputs.Get().(*[]byte)
+	defer h.load.outputs.Put(output)
+	*output = AppendAnswer((*output)[:0], a.sum, size)
+	digest := task.Sum(*output)
 	head := fmt.Appendf(nil, "PUT %s%s HTTP/1.1\r\nHost: sheaf\r\n%s: %s\r\n%s: %s\r\n%s: %d\r\nContent-Length: %d\r\n\r\n",
 		protocol.OutputsPath(a.id), digest, protocol.HeaderKey, h.public,
 		protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignUpload(h.key, h.load.cfg.Cluster, digest)), protocol.HeaderSize, size, size)
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for began, try := time.Now(), 0; ; try++ {
-		err := h.tryUpload(ctx, h.uploadNode(a.id, digest, try), head, r.output)
+		err := h.tryUpload(ctx, h.uploadNode(a.id, digest, try), head, *output)
 		var refused *protocol.Error
 		switch {
 		case err == nil:
@@ -77,7 +76,7 @@ func (h *host) upload(ctx context.Context, a *attempt) error {
 		}
 		h.counts.repeated.Add(1)
 		if try > 0 {
-			pause(ctx, nil, timer, retryAfter)
+			pause(ctx, nil, retryAfter)
 		}
 	}
 }
@@ -125,13 +124,13 @@ func (h *host) tryUpload(ctx context.Context, node int, head, body []byte) error
 		h.load.avoidUntil[node].Store(int64(time.Since(h.load.began) + avoidFor))
 		return err
 	}
-	if conn.status == statusNoContent {
+	if conn.status == http.StatusNoContent {
 		h.refusals[node] = backoff{}
 		return nil
 	}
 	refused := &protocol.Error{}
 	if json.Unmarshal(answer, refused) != nil || refused.Code == 0 {
-		return fmt.Errorf("%w: status %d with %q", errHTTP, conn.status, answer)
+		return fmt.Errorf("the upload was answered with status %d and %q", conn.status, answer)
 	}
 	if refused.Temporary() {
 		h.refusals[node].extend()
