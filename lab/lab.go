@@ -4,8 +4,11 @@ package lab
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -50,6 +53,9 @@ func run(a *terminal.Terminal) error {
 	if err != nil {
 		return terminal.Usagef("%w (see sheaf-lab --help)", err)
 	}
+	if err := checkRanges(parsed.Flags()); err != nil {
+		return err
+	}
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -58,6 +64,18 @@ func run(a *terminal.Terminal) error {
 	a.Context = processes.WithProgram(a.Context, cmp.Or(c.Sheaf, beside))
 	a.JSON = c.JSON
 	return parsed.Run(a)
+}
+
+// checkRanges checks the whole numbers whose flags have a tag such as range:"1 to 600", and perhaps unit:"seconds".
+func checkRanges(flags []*kong.Flag) (err error) {
+	for _, f := range flags {
+		var least, most int64
+		if n, _ := fmt.Sscanf(f.Tag.Get("range"), "%d to %d", &least, &most); n == 2 {
+			value := f.Target.Convert(reflect.TypeFor[int64]()).Int()
+			err = errors.Join(err, terminal.InRange("--"+f.Name, value, least, most, f.Tag.Get("unit")))
+		}
+	}
+	return err
 }
 
 // Parser returns a parser that fills in c.

@@ -5,7 +5,6 @@ import (
 	crand "crypto/rand"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -13,7 +12,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/integrity/identity"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -57,13 +55,13 @@ limits: {work: 1G, memory: 4MiB, output: %dKiB, wall: 10m, deadline: 1d}
 // would.
 func (b *LoadedCluster) Submit(ctx context.Context) error {
 	if b.Publisher == nil {
-		p, err := b.connect(b.URLs()) // makes the key
+		p, err := b.connect() // makes the key
 		if err != nil {
 			return err
 		}
 		p.Remote.Close()
 	}
-	plan, err := b.plan(ctx, b.tasks)
+	plan, err := b.plan(ctx)
 	if err != nil {
 		return err
 	}
@@ -84,7 +82,7 @@ func (b *LoadedCluster) each(ctx context.Context, do func(ctx context.Context, p
 	g, ctx := errgroup.WithContext(ctx)
 	for first := range min(publishers, len(b.Jobs)) {
 		g.Go(func() error {
-			p, err := b.connect(b.URLs())
+			p, err := b.connect()
 			if err != nil {
 				return err
 			}
@@ -104,9 +102,9 @@ func (b *LoadedCluster) each(ctx context.Context, do func(ctx context.Context, p
 func silent(string, ...any) {}
 
 // connect is the publisher's way to the cluster. It makes the key and the programs if need be.
-func (b *LoadedCluster) connect(servers []string) (*account.Account, error) {
+func (b *LoadedCluster) connect() (*account.Account, error) {
 	if b.Publisher == nil {
-		err := os.CopyFS(filepath.Join(b.Dir, "examples"), examples.Files())
+		err := b.AddExamples()
 		if err != nil {
 			return nil, err
 		}
@@ -115,17 +113,17 @@ func (b *LoadedCluster) connect(servers []string) (*account.Account, error) {
 			return nil, err
 		}
 	}
-	r, err := remote.Open(remote.Config{URLs: servers, Patience: time.Minute, Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), Logger: terminal.Logger(b.Stderr, slog.LevelInfo)})
+	r, err := remote.Open(remote.Config{URLs: b.URLs(), Patience: time.Minute, Random: remote.NewRandom(), Logger: terminal.Logger(b.Stderr, slog.LevelInfo)})
 	if err != nil {
 		return nil, err
 	}
 	return account.New(r, b.Publisher), nil
 }
 
-// plan is the job of the first project, with so many tasks.
-func (b *LoadedCluster) plan(ctx context.Context, tasks uint64) (*publisher.Plan, error) {
+// plan is the job of the first project.
+func (b *LoadedCluster) plan(ctx context.Context) (*publisher.Plan, error) {
 	path := filepath.Join(b.Dir, "job.yaml")
-	if err := os.WriteFile(path, fmt.Appendf(nil, loadJob, tasks, b.Flags.Replicate, b.outputSize/1024+1), 0o644); err != nil {
+	if err := os.WriteFile(path, fmt.Appendf(nil, loadJob, b.Tasks, b.Flags.Replicate, b.outputSize/1024+1), 0o644); err != nil {
 		return nil, err
 	}
 	file, err := publisher.Load(path)
@@ -134,27 +132,4 @@ func (b *LoadedCluster) plan(ctx context.Context, tasks uint64) (*publisher.Plan
 	}
 	file.Public = !b.private // the benchmarks watch it without a key
 	return file.Plan(ctx)
-}
-
-// TimeSubmission submits one job, and returns how long it took to create its project, publish its program and
-// Submit it.
-func (b *LoadedCluster) TimeSubmission(ctx context.Context, tasks uint64) (took time.Duration, err error) {
-	p, err := b.connect(b.URLs())
-	if err != nil {
-		return 0, err
-	}
-	defer p.Remote.Close()
-	plan, err := b.plan(ctx, tasks)
-	if err != nil {
-		return 0, err
-	}
-	began := time.Now()
-	id, err := p.Submit(ctx, plan, 0, silent)
-	if err != nil {
-		return 0, err
-	}
-	took = time.Since(began)
-	b.Jobs = []task.JobID{id}
-	b.spec = &plan.Spec
-	return took, nil
 }

@@ -51,7 +51,7 @@ type LoadedCluster struct {
 	batch int
 	// How many projects have a job, and how many regions hosts declare; 0: one, and none.
 	projects, regions int
-	tasks             uint64 // of each job
+	Tasks             uint64 // of each job
 	outputSize        int    // of each task, in bytes
 	uploadToLeader    bool
 	private           bool // the jobs are, until Settle publishes them
@@ -93,7 +93,7 @@ func NewLoadedCluster(a *terminal.Terminal, flags LoadFlags, batch int) (*Loaded
 	if err != nil {
 		return nil, nil, err
 	}
-	return &LoadedCluster{Terminal: a, Cluster: f, Flags: flags, batch: batch, tasks: LoadTasks, outputSize: loadgen.DefaultOutputSize}, remove, nil
+	return &LoadedCluster{Terminal: a, Cluster: f, Flags: flags, batch: batch, Tasks: LoadTasks, outputSize: loadgen.DefaultOutputSize}, remove, nil
 }
 
 // Prepare starts the coordinators, submits the jobs and enrols the hosts.
@@ -120,7 +120,7 @@ func (b *LoadedCluster) Enrol(ctx context.Context) error {
 	b.ID = v.Cluster
 	b.Opened = v.Time
 	cfg := loadgen.Config{
-		Cluster: v.Cluster, Opened: v.Time, Hosts: b.Flags.Hosts, Batch: b.batch, Replicate: b.Flags.Replicate, Jobs: b.Jobs, Tasks: b.tasks, Random: crand.Reader,
+		Cluster: v.Cluster, Opened: v.Time, Hosts: b.Flags.Hosts, Batch: b.batch, Replicate: b.Flags.Replicate, Jobs: b.Jobs, Tasks: b.Tasks, Random: crand.Reader,
 		OutputSize: func(task.Digest) int { return b.outputSize }, UploadToLeader: b.uploadToLeader,
 	}
 	for i := 0; len(cfg.Regions) < b.regions; i++ {
@@ -189,7 +189,7 @@ const drainLimit = 10 * time.Minute
 // Settle drains the load, waits until everything is released, and accounts for
 // every task.
 func (b *LoadedCluster) Settle(ctx context.Context) error {
-	if all := b.tasks * uint64(len(b.Jobs)*b.Flags.Replicate); b.Load.Counts().Handed >= all {
+	if all := b.Tasks * uint64(len(b.Jobs)*b.Flags.Replicate); b.Load.Counts().Handed >= all {
 		b.Problem("all tasks were handed out before the load was over: this machine is faster than the bench expects, and the figures are too low")
 	}
 	b.Say("Draining: reporting all assigned tasks, and waiting for their chunks or jobs to be released")

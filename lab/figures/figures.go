@@ -21,14 +21,6 @@ func Median(v []float64) float64 {
 	return slices.Sorted(slices.Values(v))[(len(v)-1)/2]
 }
 
-// Highest returns the largest value, or 0 if there are no values.
-func Highest(v []float64) float64 {
-	if len(v) == 0 {
-		return 0
-	}
-	return slices.Max(v)
-}
-
 // Geomean returns the geometric mean.
 func Geomean(values map[string]float64) float64 {
 	sum := 0.0

@@ -17,7 +17,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -164,21 +163,6 @@ func (f *Cluster) Command(ctx context.Context, args ...string) (last []byte, err
 		err = fmt.Errorf("sheaf %s: %w: %s%s", strings.Join(args, " "), err, last, bytes.TrimSpace(errs.Bytes()))
 	}
 	return last, err
-}
-
-// Show runs this program with the output of another command of it, a: what it prints is read there.
-func (f *Cluster) Show(ctx context.Context, a *terminal.Terminal, args ...string) error {
-	cmd := f.prepare(ctx, a.Stdout, a.Stderr, args)
-	cmd.Cancel = func() error { Interrupt(cmd.Process); return nil }
-	err := cmd.Run()
-	var exit *exec.ExitError
-	switch {
-	case ctx.Err() != nil:
-		return context.Cause(ctx)
-	case errors.As(err, &exit):
-		return terminal.Told(exit.ExitCode())
-	}
-	return err
 }
 
 func (f *Cluster) prepare(ctx context.Context, stdout, stderr io.Writer, args []string) *exec.Cmd {

@@ -71,7 +71,7 @@ func (f *Cluster) Audit(job protocol.JobView) (lost, twice []string, err error) 
 			return nil, nil, err
 		}
 		for _, t := range lines {
-			if t.Job != job.Job || t.Ack != protocol.AckAccepted.String() || t.Failure != "" {
+			if t.Job != job.Job || !t.Accepted() {
 				continue
 			}
 			a, ok := have[place{t.Level, t.Attempt}]
@@ -94,6 +94,10 @@ type trailLine struct {
 	Ack     string         `json:"ack"`
 }
 
+// Accepted reports whether the line is about a result, and the coordinator accepted it.
+func (t trailLine) Accepted() bool { return t.Ack == protocol.AckAccepted.String() && t.Failure == "" }
+
+// ReadTrail reads the reports that a client was told about.
 func ReadTrail(path string) ([]trailLine, error) {
 	f, err := os.Open(path)
 	if os.IsNotExist(err) {

@@ -222,16 +222,6 @@ func (f *Cluster) NewClient(name, projects string, flags ...string) *Process {
 	return p
 }
 
-// AddReferee starts a machine that settles the disputes of a project, with the key of
-// the account that owns it.
-func (f *Cluster) AddReferee(project, keyFile string) error {
-	p := &Process{Name: "referee", Args: []string{
-		"client", "--join", f.Coordinators[0].URL, "--data", filepath.Join(f.Dir, "referee"), "--account", keyFile, "--referee-for", project, "--cores", "1",
-	}}
-	f.Clients = append(f.Clients, p)
-	return f.Start(p)
-}
-
 // Start runs a process; its output goes to a file beside its folder.
 func (f *Cluster) Start(p *Process) error {
 	f.mu.Lock()

@@ -44,15 +44,6 @@ func (f *Cluster) Heap(p *Process) (HeapProfile, error) {
 	return HeapProfile(text), err
 }
 
-// LiveHeap returns the bytes of live objects in a coordinator of a Profiled cluster, after garbage collection.
-func (f *Cluster) LiveHeap(p *Process) (uint64, error) {
-	heap, err := f.Heap(p)
-	if err != nil {
-		return 0, err
-	}
-	return heap.Live()
-}
-
 // Live returns the exact size of all live objects, in bytes.
 func (h HeapProfile) Live() (size uint64, err error) {
 	_, rest, _ := strings.Cut(string(h), "\n# HeapAlloc = ")

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -116,13 +117,9 @@ func (t *attacker) opened() uint64 {
 
 // signedUpload is the head of an upload that the attacker may make.
 func (t *attacker) signedUpload(digest task.Digest) http.Header {
-	return signedUpload(t.key, t.Cluster, digest)
-}
-
-func signedUpload(key ed25519.PrivateKey, cluster task.ClusterID, digest task.Digest) http.Header {
 	h := http.Header{}
-	h.Set(protocol.HeaderKey, protocol.PublicKey(key).String())
-	h.Set(protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignUpload(key, cluster, digest)))
+	h.Set(protocol.HeaderKey, protocol.PublicKey(t.key).String())
+	h.Set(protocol.HeaderSignature, protocol.EncodeSignature(protocol.SignUpload(t.key, t.Cluster, digest)))
 	return h
 }
 
@@ -145,7 +142,7 @@ func (t *attacker) attack(ctx context.Context, a *terminal.Terminal) {
 			all.Go(func() { t.hold(ctx, h, i) })
 		}
 	}
-	all.Go(func() { t.shoot(ctx) })
+	t.fire(ctx, t.shots())
 }
 
 // pace lets connections be opened.
@@ -176,18 +173,11 @@ func (t *attacker) pace(ctx context.Context) {
 
 // tell writes how many connections are held.
 func (t *attacker) tell(ctx context.Context, a *terminal.Terminal) {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for pace.Sleep(ctx, 100*time.Millisecond) {
 		t.mu.Lock()
 		held := t.result.Held
 		t.mu.Unlock()
-		_ = json.NewEncoder(a.Stdout).Encode(held) // whoever started it may have gone
+		fmt.Fprintln(a.Stdout, held)
 	}
 }
 
@@ -202,27 +192,16 @@ type enemy struct {
 }
 
 // startAttacker starts an attack.
-func (t *abuse) startAttacker() (*enemy, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	e := &enemy{cmd: exec.Command(self, "bench", "attack"), done: make(chan struct{})}
-	processes.Detach(e.cmd)
-	if e.order, err = e.cmd.StdinPipe(); err != nil {
-		return nil, err
-	}
-	out, err := e.cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	e.cmd.Stderr = t.Stderr
-	if err := e.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("starting the attacker: %w", err)
-	}
-	processes.Yield(e.cmd.Process)
+func startAttacker(order attackOrder, stderr io.Writer) *enemy {
+	cmd := exec.Command(get(os.Executable()), "bench", "attack")
+	cmd.Stderr = stderr
+	processes.Detach(cmd)
+	e, out := &enemy{cmd: cmd, order: get(cmd.StdinPipe()), done: make(chan struct{})}, get(cmd.StdoutPipe())
+	must(cmd.Start())
+	processes.Yield(cmd.Process)
 	go e.listen(out)
-	return e, json.NewEncoder(e.order).Encode(t.order)
+	must(json.NewEncoder(e.order).Encode(order))
+	return e
 }
 
 // listen reads what the attacker says until he ends.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -161,14 +162,7 @@ func (h *hold) keep(ctx context.Context, conn net.Conn, i int) string {
 // side closes still come, or the connection is reset: it writes, too, to find
 // out.
 func sip(ctx context.Context, conn net.Conn) string {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for b := make([]byte, 1); ; {
-		select {
-		case <-ctx.Done():
-			return "held to the end"
-		case <-tick.C:
-		}
+	for b := make([]byte, 1); pace.Sleep(ctx, time.Second); {
 		if _, err := conn.Read(b); err != nil {
 			return "closed"
 		}
@@ -176,4 +170,5 @@ func sip(ctx context.Context, conn net.Conn) string {
 			return "closed"
 		}
 	}
+	return "held to the end"
 }

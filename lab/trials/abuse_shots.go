@@ -2,11 +2,9 @@ package trials
 
 import (
 	"bytes"
-	"context"
 	"crypto/ed25519"
 	crand "crypto/rand"
 	"encoding/binary"
-	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"strconv"
@@ -30,15 +28,8 @@ type shot struct {
 }
 
 // shots are all kinds of bad requests, each as a function that makes one.
-func (t *attacker) shots() (map[string]func() shot, error) {
-	bomb, err := zstdBomb(1 << 30)
-	if err != nil {
-		return nil, err
-	}
-	smallBomb, err := zstdBomb(1 << 20)
-	if err != nil {
-		return nil, err
-	}
+func (t *attacker) shots() map[string]func() shot {
+	bomb, smallBomb := zstdBomb(1024), zstdBomb(1)
 	blob := func(declared int64, size int64, encoding string, body []byte) shot {
 		digest := task.Sum(strconv.AppendUint(nil, rand.Uint64(), 10)) // of something else
 		h := t.signedUpload(digest)
@@ -102,11 +93,7 @@ func (t *attacker) shots() (map[string]func() shot, error) {
 		"noise":           func() shot { return request(wire.Seal(protocol.FrameEnvelope, noise(2000))) },
 		"wrong signature": func() shot { return request(t.envelope(t.key, true)) },
 		"unknown key": func() shot {
-			_, key, err := ed25519.GenerateKey(crand.Reader)
-			if err != nil {
-				key = t.key // it never fails; the key's account is refused, too: it is no host's
-			}
-			return request(t.envelope(key, false))
+			return request(t.envelope(ed25519.NewKeyFromSeed(noise(ed25519.SeedSize)), false))
 		},
 		"a stranger's blob":    func() shot { return inner("PUT", "/internal/v1/blobs/"+other, []byte("x")) },
 		"a stranger's request": func() shot { return inner("POST", protocol.PathRequests, t.envelope(t.key, true)) },
@@ -114,7 +101,7 @@ func (t *attacker) shots() (map[string]func() shot, error) {
 		"a stranger's huge ask": func() shot {
 			return shot{inner: true, method: "POST", path: "/internal/v1/outputs/read", length: 1 << 40}
 		},
-	}, nil
+	}
 }
 
 // envelope is an exchange that must be refused.
@@ -130,22 +117,16 @@ func (t *attacker) envelope(key ed25519.PrivateKey, spoil bool) []byte {
 	return e.Encode()
 }
 
-// zstdBomb is size zeros, as few bytes.
-func zstdBomb(size int64) ([]byte, error) {
+// zstdBomb is so many MiB of zeros, as few bytes.
+func zstdBomb(mebibytes int) []byte {
 	var b bytes.Buffer
-	w, err := zstd.NewWriter(&b, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
-	if err != nil {
-		return nil, fmt.Errorf("zstd: %w", err)
+	w, _ := zstd.NewWriter(&b, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20)) // the options are valid
+	zeros := make([]byte, 1<<20)
+	for range mebibytes {
+		_, _ = w.Write(zeros) // a buffer takes everything
 	}
-	for zeros := make([]byte, 1<<20); size > 0; size -= int64(len(zeros)) {
-		if _, err := w.Write(zeros[:min(size, int64(len(zeros)))]); err != nil {
-			return nil, fmt.Errorf("zstd: %w", err)
-		}
-	}
-	if err := w.Close(); err != nil {
-		return nil, fmt.Errorf("zstd: %w", err)
-	}
-	return b.Bytes(), nil
+	_ = w.Close()
+	return b.Bytes()
 }
 
 // wideZstd begins a zstd frame that wants a window of 2 GiB (RFC 8878, 3.1.1.1.2).
@@ -168,20 +149,6 @@ func hugeLength() []byte {
 // noise is bytes that mean nothing.
 func noise(n int) []byte {
 	b := make([]byte, n)
-	for i := range b {
-		b[i] = byte(rand.Uint32())
-	}
+	_, _ = crand.Read(b) // it never fails
 	return b
-}
-
-// shoot sends bad requests of all kinds in turn, until ctx ends.
-func (t *attacker) shoot(ctx context.Context) {
-	kinds, err := t.shots()
-	if err != nil {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.result.Trouble = append(t.result.Trouble, err.Error())
-		return
-	}
-	t.fire(ctx, kinds)
 }

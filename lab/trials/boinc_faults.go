@@ -1,79 +1,63 @@
 package trials
 
 import (
-	"context"
-	"errors"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/sheafgrid/sheaf/lab/boinchost"
 	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/lab/system"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-func (s *boincStory) delivered() (names []string) {
-	for _, b := range s.clients {
-		names = append(names, b.Delivered()...)
-	}
-	return names
-}
-
 // disasters kills the leader while clients work, and later replaces the cluster by a backup. It returns the jobs that
 // the backup may not know: their tasks are computed again.
-func (s *boincStory) disasters(ctx context.Context, id task.JobID) (later []string, err error) {
-	if err := s.joined(ctx); err != nil {
-		return nil, err
-	}
-	leader, err := s.killLeader(ctx)
-	if err != nil {
-		return nil, err
-	}
-	s.Say("Killed the leader, %s", leader.Name)
-	if err := s.nextResult(ctx, id, "without the old leader"); err != nil {
-		return nil, err
-	}
-	safe, first := s.delivered(), filepath.Join(s.Dir, s.Coordinators[0].Name)
-	if _, err := s.Command(ctx, "operator", "backup", "cluster.backup", "--account", filepath.Join(first, "operator.key"), "--server", s.servers()); err != nil {
-		return nil, err
-	}
+func (s *boincStory) disasters(id task.JobID) []string {
+	s.joined()
+	s.Say("Killed the leader, %s", s.killLeader().Name)
+	s.nextResult(id, "without the old leader")
+
+	safe := s.delivered()
+	s.asOperator("operator", "backup", "cluster.backup")
 	s.Say("Made a backup; BOINC's clients have delivered %d jobs", len(safe))
-	if err := s.nextResult(ctx, id, "after the backup"); err != nil {
-		return nil, err
-	}
+	s.nextResult(id, "after the backup")
 	for _, p := range s.Coordinators {
 		p.Kill()
 	}
-	if _, err := s.Command(ctx, "operator", "restore", "cluster.backup", "--data", "restored"); err != nil {
-		return nil, err
-	}
-	later, old := append(s.held(ctx), s.delivered()...), s.Coordinators[0]
-	later = slices.DeleteFunc(later, func(name string) bool { return slices.Contains(safe, name) })
+	s.sheaf("operator", "restore", "cluster.backup", "--data", "restored")
+	later, old := append(s.held(), s.delivered()...), s.Coordinators[0]
 	s.Say("Killed all coordinators after %d jobs, and restored the backup at %s", len(s.delivered()), old.URL)
 	s.Coordinators = []*processes.Process{{Name: "restored", URL: old.URL, Args: append([]string{
 		"coordinator", "--data", "restored", "--listen", strings.TrimPrefix(old.URL, "http://"), "--raft", old.Raft,
 	}, s.flags()...)}}
-	return later, s.Start(s.Coordinators[0])
+	must(s.Start(s.Coordinators[0]))
+	return slices.DeleteFunc(later, func(name string) bool { return slices.Contains(safe, name) })
 }
 
 // nextResult waits until a BOINC client delivers once more, unless the job has needed no more.
-func (s *boincStory) nextResult(ctx context.Context, id task.JobID, when string) error {
+func (s *boincStory) nextResult(id task.JobID, when string) {
 	before := len(s.delivered())
-	return s.until(ctx, "a result "+when, func() bool {
+	s.until("a result "+when, func() bool {
 		return s.Leader() != nil && (len(s.delivered()) > before || s.hasEnded(id, &protocol.JobView{}))
 	})
 }
 
-func (s *boincStory) killLeader(ctx context.Context) (leader *processes.Process, err error) {
-	if err = s.until(ctx, "a leader", func() bool { leader = s.Leader(); return leader != nil }); err == nil {
-		leader.Kill()
-	}
-	return leader, err
+func (s *boincStory) killLeader() (leader *processes.Process) {
+	s.until("a leader", func() bool {
+		leader = s.Leader()
+		return leader != nil
+	})
+	leader.Kill()
+	return leader
+}
+
+// startAgain starts a coordinator that was killed, and waits until it has caught up.
+func (s *boincStory) startAgain(p *processes.Process) {
+	must(s.Start(p))
+	must(s.UntilCaughtUp(s.Context, p, boincPatience))
 }
 
 // Of the jobs that are computed while processes are killed.
@@ -83,76 +67,47 @@ const (
 )
 
 // kills has two clients of two accounts compute jobs, one after the other, while processes are killed at random.
-func (s *boincStory) kills(ctx context.Context, n int, rnd *rand.Rand) error {
-	s.result.Kills = map[string]int{}
-	var jobs []protocol.JobView
+func (s *boincStory) kills(n int, seed uint64) {
+	s.record("seed", seed, "")
+	rnd := rand.New(rand.NewPCG(seed, 1))
 	for killed := 0; killed < n; {
-		id, err := s.submit(ctx, killTasks, killNumbers, 2, "100G")
-		if err == nil && len(jobs) == 0 {
-			err = errors.Join(s.volunteerAs(ctx, "ada"), s.volunteerAs(ctx, "grace"))
+		id := s.submitPrimes(killTasks, killNumbers, 2, "100G")
+		if s.client == nil {
+			s.attach("ada", s.address(), s.account("ada"), impatient...)
+			s.attach("grace", s.address(), s.account("grace"), impatient...)
 		}
-		if err == nil {
-			err = s.joined(ctx)
-		}
-		var job protocol.JobView
-		for err == nil && killed < n && !s.hasEnded(id, &job) {
-			var victim string
-			if victim, err = s.killOne(ctx, rnd); victim != "" {
+		s.joined()
+		for killed < n && !s.hasEnded(id, &protocol.JobView{}) {
+			if victim := s.killOne(rnd); victim != "" {
 				killed++
-				s.result.Kills[victim]++
 				s.Say("Kill %d of %d: %s; %d jobs delivered", killed, n, victim, len(s.delivered()))
 			}
 		}
-		if err != nil {
-			return err
-		}
-		if job, err = s.ended(ctx, id); err != nil {
-			return err
-		}
-		if jobs = append(jobs, job); job.State != "done" || job.Levels[0].Failed > 0 {
-			s.problem("job %s ended in state %s with %d failed tasks", id, job.State, job.Levels[0].Failed)
-		}
+		s.succeed(id)
 	}
-	return s.audit(ctx, nil, jobs...)
-}
-
-func (s *boincStory) volunteerAs(ctx context.Context, name string) error {
-	key, err := boinchost.Account(s.Context, s.Cluster, name)
-	if err == nil {
-		_, err = s.attach(ctx, name, key, impatient...)
-	}
-	return err
+	s.audit()
 }
 
 // killOne waits a moment, and kills a client, an application or the leader with SIGKILL. It starts again what does not
 // start by itself. An application may not be there: then nobody is killed.
-func (s *boincStory) killOne(ctx context.Context, rnd *rand.Rand) (victim string, err error) {
-	select {
-	case <-ctx.Done():
-		return "", context.Cause(ctx)
-	case <-time.After(time.Duration(rnd.Int64N(int64(6 * time.Second)))):
-	}
+func (s *boincStory) killOne(rnd *rand.Rand) (victim string) {
+	s.sleep(time.Duration(rnd.Int64N(int64(6 * time.Second))))
 	b := s.clients[rnd.IntN(len(s.clients))]
 	switch rnd.IntN(4) {
 	case 0:
 		b.Kill()
-		return "client", b.Start(ctx)
+		must(b.Start(s.Context))
+		return "client"
 	case 1:
-		leader, err := s.killLeader(ctx)
-		if err != nil {
-			return "", err
-		}
-		if err := s.Start(leader); err != nil {
-			return "", err
-		}
-		return "leader", s.UntilCaughtUp(ctx, leader, boincPatience)
+		s.startAgain(s.killLeader())
+		return "leader"
 	}
-	children, err := system.Children(b.Cmd.Process.Pid)
-	if err != nil || len(children) == 0 {
-		return "", err
+	children := get(system.Children(b.Cmd.Process.Pid))
+	if len(children) == 0 {
+		return ""
 	}
 	if p, err := os.FindProcess(children[rnd.IntN(len(children))]); err != nil || p.Kill() != nil {
-		return "", nil // it has just ended
+		return "" // it has just ended
 	}
-	return "application", nil
+	return "application"
 }

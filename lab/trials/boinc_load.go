@@ -6,10 +6,8 @@ import (
 	"context"
 	"crypto/md5"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -21,14 +19,15 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/lab/boinctest"
+	"github.com/sheafgrid/sheaf/lab/loadgen"
 )
 
 type benchBOINCLoadCommand struct {
 	URL     string `arg:"" name:"scheduler-url" help:"The scheduler of your own test project, as http://HOST:PORT/PATH."`
 	Keys    string `help:"File with one account key per line. The hosts take the keys in turn." required:"" placeholder:"FILE"`
-	Hosts   int    `help:"Number of simulated BOINC clients." default:"16"`
-	Batch   int    `help:"Number of tasks that each request asks for." default:"10"`
-	Seconds int    `help:"Stop asking for tasks after this time." default:"20"`
+	Hosts   int    `help:"Number of simulated BOINC clients." default:"16" range:"1 to 10000" unit:"hosts"`
+	Batch   int    `help:"Number of tasks that each request asks for." default:"10" range:"1 to 1000" unit:"tasks"`
+	Seconds int    `help:"Stop asking for tasks after this time." default:"20" range:"1 to 3600" unit:"s"`
 	Results int64  `help:"Stop earlier, once this many results were acknowledged; 0: no limit." default:"0"`
 }
 
@@ -41,21 +40,6 @@ func (*benchBOINCLoadCommand) Help() string {
 Speaks only BOINC's protocol, so it can compare Sheaf with BOINC's own server. Each simulated client asks for tasks, uploads 200 bytes for each output file, and reports the results in its next request. The bytes depend only on the command line and the file's open_name, so replicas agree. No file is downloaded, no program is run, and no client obeys request_delay. The results are made up, so use a test project.
 
 Count the validated tasks at the server. Exit code 1 if no result was acknowledged.`
-}
-
-// boincLoadResult is the line of --json.
-type boincLoadResult struct {
-	PerSecond      float64 `json:"results_per_s"`
-	Results        int64   `json:"results"` // acknowledged
-	Seconds        float64 `json:"seconds"`
-	Requests       int64   `json:"requests"` // to the scheduler
-	Empty          int64   `json:"requests_without_work"`
-	FailedRequests int64   `json:"failed_requests"`
-	Uploads        int64   `json:"uploads"`
-	FailedUploads  int64   `json:"failed_uploads"`
-	CPU            float64 `json:"load_cpu_s"` // of this program
-	Hosts          int     `json:"hosts"`
-	Batch          int     `json:"batch"`
 }
 
 const (
@@ -76,21 +60,12 @@ type boincCrowd struct {
 }
 
 // Run puts load on the scheduler.
-func (c *benchBOINCLoadCommand) Run(a *terminal.Terminal) error {
-	if err := cmp.Or(
-		terminal.InRange("--hosts", int64(c.Hosts), 1, 10_000, "hosts"),
-		terminal.InRange("--batch", int64(c.Batch), 1, 1000, "tasks"),
-		terminal.InRange("--seconds", int64(c.Seconds), 1, 3600, "s"),
-	); err != nil {
-		return err
-	}
-	file, err := os.ReadFile(c.Keys)
-	if err != nil {
-		return err
-	}
-	keys := strings.Fields(string(file))
+func (c *benchBOINCLoadCommand) Run(a *terminal.Terminal) error { return conduct(a, c.measure) }
+
+func (c *benchBOINCLoadCommand) measure(t *trial) {
+	keys := strings.Fields(string(get(os.ReadFile(c.Keys))))
 	if len(keys) == 0 {
-		return terminal.Usagef("%s is empty. Put one account key on each line.", c.Keys)
+		must(terminal.Usagef("%s is empty. Put one account key on each line.", c.Keys))
 	}
 	start := time.Now()
 	l := &boincCrowd{benchBOINCLoadCommand: c, end: start.Add(time.Duration(c.Seconds) * time.Second), edits: [][2]string{
@@ -98,47 +73,35 @@ func (c *benchBOINCLoadCommand) Run(a *terminal.Terminal) error {
 		{"<max_ncpus_pct>50.", "<max_ncpus_pct>100."},
 		{"<p_ncpus>2<", fmt.Sprintf("<p_ncpus>%d<", c.Batch)},
 	}}
-	limit, cancel := context.WithDeadline(a.Context, l.end.Add(reportGrace))
+	limit, cancel := context.WithDeadline(t.Context, l.end.Add(reportGrace))
 	defer cancel()
 	g, ctx := errgroup.WithContext(limit) // its end closes the connections
 	for i := range c.Hosts {
 		h := &crowdHost{
 			boincCrowd: l, client: boinctest.NewClient(keys[i%len(keys)], fmt.Sprint("host-", i)),
-			conns: map[string]*schedulerConn{}, jobs: map[string]*crowdJob{},
+			conns: map[string]*loadgen.Connection{}, jobs: map[string]*crowdJob{},
 		}
-		g.Go(func() error { return h.play(ctx) })
+		goAttempt(g, func() { h.play(ctx) })
 	}
-	if err := g.Wait(); err != nil && !errors.Is(err, context.DeadlineExceeded) {
-		return err
-	}
-	return l.report(a, time.Since(start).Seconds())
-}
+	must(cmp.Or(g.Wait(), t.Context.Err()))
 
-func (l *boincCrowd) report(a *terminal.Terminal, seconds float64) error {
-	r := boincLoadResult{
-		Results: l.results.Load(), Seconds: terminal.Round(seconds, 2), Hosts: l.Hosts, Batch: l.Batch,
-		Requests: l.requests.Load(), Empty: l.empty.Load(), FailedRequests: l.failedRequests.Load(),
-		Uploads: l.uploads.Load(), FailedUploads: l.failedUploads.Load(), CPU: terminal.Round(cpuOfProcess(os.Getpid()).Seconds(), 2),
+	results := l.results.Load()
+	t.record("results_per_s", float64(results)/time.Since(start).Seconds(), fmt.Sprintf("were acknowledged, %d in all", results))
+	t.record("requests", l.requests.Load(), fmt.Sprintf("to the scheduler: %d without work, %d failed", l.empty.Load(), l.failedRequests.Load()))
+	t.record("uploads", l.uploads.Load(), fmt.Sprintf("of which %d failed", l.failedUploads.Load()))
+	t.record("load_cpu_s", cpuOf(os.Getpid()).Seconds(), "in the load generator")
+	if results == 0 {
+		t.problem("no result was acknowledged; check the keys and the project's jobs. Last message: %.300q", cmp.Or(l.complaint.Load(), "none"))
 	}
-	r.PerSecond = terminal.Round(float64(r.Results)/seconds, 0)
-	a.Print(r)
-	a.Say("%.0f results acknowledged a second: %d in %.1f s", r.PerSecond, r.Results, seconds)
-	a.Say("%d scheduler requests: %d without work, %d failed", r.Requests, r.Empty, r.FailedRequests)
-	a.Say("%d uploads: %d failed", r.Uploads, r.FailedUploads)
-	a.Say("CPU time of the load generator: %.2f s, or %.0f µs per request or upload", r.CPU, r.CPU*1e6/float64(max(1, r.Requests+r.Uploads)))
-	if r.Results == 0 {
-		return fmt.Errorf("no result was acknowledged; check the keys and the project's jobs. Last message: %.300q", cmp.Or(l.complaint.Load(), "none"))
-	}
-	return nil
 }
 
 // crowdHost is one simulated client. Only its own goroutine uses it.
 type crowdHost struct {
 	*boincCrowd
-	client *boinctest.Client         // keeps the host's identity, but no jobs
-	conns  map[string]*schedulerConn // by HOST:PORT
-	jobs   map[string]*crowdJob      // by name, until they are acknowledged
-	body   []byte                    // reused for every request
+	client *boinctest.Client              // keeps the host's identity, but no jobs
+	conns  map[string]*loadgen.Connection // by HOST:PORT
+	jobs   map[string]*crowdJob           // by name, until they are acknowledged
+	body   []byte                         // reused for every request
 }
 
 type crowdJob struct {
@@ -153,7 +116,7 @@ type crowdFile struct {
 }
 
 // play calls the scheduler as soon as the uploads are done. At the end, it reports what is left without asking for more.
-func (h *crowdHost) play(ctx context.Context) error {
+func (h *crowdHost) play(ctx context.Context) {
 	for ctx.Err() == nil {
 		if time.Now().After(h.end) || h.Results > 0 && h.results.Load() >= h.Results {
 			if len(h.jobs) == 0 {
@@ -162,10 +125,7 @@ func (h *crowdHost) play(ctx context.Context) error {
 			h.client.WantSeconds = 0
 		}
 		h.requests.Add(1)
-		reply, err := h.post(ctx, h.URL, h.request())
-		if err != nil {
-			return err
-		}
+		reply := h.post(ctx, h.URL, h.request())
 		busy := false
 		if !bytes.Contains(reply[max(0, len(reply)-64):], []byte("</scheduler_reply>")) {
 			h.failedRequests.Add(1)
@@ -173,14 +133,11 @@ func (h *crowdHost) play(ctx context.Context) error {
 			h.empty.Add(1)
 			h.noteMessage(reply)
 		}
-		if err := h.upload(ctx); err != nil {
-			return err
-		}
+		h.upload(ctx)
 		if !busy {
 			time.Sleep(idlePause)
 		}
 	}
-	return context.Cause(ctx)
 }
 
 // noteMessage keeps a reply's first <message>, whose tag may have attributes.
@@ -276,7 +233,7 @@ func madeUpOutput(command, openName string) []byte {
 }
 
 // upload sends the pending files. A job whose upload fails is held, and tried again after the next scheduler request.
-func (h *crowdHost) upload(ctx context.Context) error {
+func (h *crowdHost) upload(ctx context.Context) {
 	for _, j := range h.jobs {
 		for ; len(j.pending) > 0; j.pending = j.pending[1:] {
 			f := j.pending[0]
@@ -299,10 +256,7 @@ func (h *crowdHost) upload(ctx context.Context) error {
 <data>
 %s`, f.name, f.signature, f.bound, len(f.data), sum, f.data)
 			h.uploads.Add(1)
-			reply, err := h.post(ctx, f.url, h.body)
-			if err != nil {
-				return err
-			}
+			reply := h.post(ctx, f.url, h.body)
 			if boinctest.Text(reply, "status") != "0" {
 				h.failedUploads.Add(1)
 				h.noteMessage(reply)
@@ -318,56 +272,22 @@ func (h *crowdHost) upload(ctx context.Context) error {
 `, f.name, len(f.data), f.bound, sum, f.url)
 		}
 	}
-	return nil
 }
 
 // post returns the reply's body, which holds until the next request. It is empty after a failure that is worth a retry.
-func (h *crowdHost) post(ctx context.Context, url string, body []byte) ([]byte, error) {
+func (h *crowdHost) post(ctx context.Context, url string, body []byte) []byte {
 	rest, ok := strings.CutPrefix(url, "http://")
 	if !ok {
-		return nil, fmt.Errorf("cannot post to %q: use a URL that starts with http://", url)
+		failf("cannot post to %q: use a URL that starts with http://", url)
 	}
 	address, path, _ := strings.Cut(rest, "/")
-	conn := h.conns[address]
-	if conn == nil {
-		var err error
-		if conn, err = dialScheduler(ctx, address); err != nil {
-			return nil, err
-		}
-		context.AfterFunc(ctx, func() { conn.Close() })
-		h.conns[address] = conn
+	if h.conns[address] == nil {
+		h.conns[address] = &loadgen.Connection{}
 	}
-	reply, open, err := conn.postTo(address, path, body)
-	if !open {
-		conn.Close()
-		delete(h.conns, address)
-	}
+	reply, err := h.conns[address].Post(ctx, address, "/"+path, body)
 	if err != nil {
 		h.complaint.Store(err.Error())
-		return nil, nil
+		return nil
 	}
-	return reply, nil
-}
-
-// postTo is like post for any path. It also reports whether the connection can be used again.
-func (c *schedulerConn) postTo(address, path string, body []byte) (reply []byte, open bool, err error) {
-	c.request.Reset()
-	fmt.Fprintf(&c.request, "POST /%s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n", path, address, len(body))
-	c.request.Write(body)
-	if _, err := c.request.WriteTo(c.Conn); err != nil {
-		return nil, false, err
-	}
-	res, err := http.ReadResponse(c.in, nil)
-	if err != nil {
-		return nil, false, err
-	}
-	defer res.Body.Close()
-	c.reply.Reset()
-	if _, err := c.reply.ReadFrom(res.Body); err != nil {
-		return nil, false, err
-	}
-	if res.StatusCode != http.StatusOK {
-		return nil, !res.Close, fmt.Errorf("/%s answered %s", path, res.Status)
-	}
-	return c.reply.Bytes(), !res.Close, nil
+	return reply
 }

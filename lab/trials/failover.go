@@ -15,7 +15,7 @@ import (
 
 type benchFailoverCommand struct {
 	bench.LoadFlags `embed:""`
-	Rounds          int     `help:"Number of times to kill the leader." default:"10"`
+	Rounds          int     `help:"Number of times to kill the leader." default:"10" range:"1 to 10000" unit:"rounds"`
 	Batch           int     `help:"Number of tasks that a host requests and reports per exchange." default:"1"`
 	Rate            float64 `help:"Total exchanges per second from all hosts; 0: as many as the cluster can handle." default:"100"`
 	Timing          string  `help:"The coordinators' --timing: lan (the fastest), calm (their default) or wan." default:"lan" enum:"calm,lan,wan"`
@@ -51,7 +51,7 @@ const calm = 2 * time.Second
 
 // Run kills leaders.
 func (c *benchFailoverCommand) Run(a *terminal.Terminal) error {
-	if err := errors.Join(terminal.InRange("--rounds", int64(c.Rounds), 1, 10_000, "rounds"), terminal.InRange("--nodes", int64(c.Nodes), 3, 9, "coordinators")); err != nil {
+	if err := terminal.InRange("--nodes", int64(c.Nodes), 3, 9, "coordinators"); err != nil {
 		return err
 	}
 	if c.Rate < 0 || c.Rate > 1e6 {
@@ -98,7 +98,6 @@ func (t *failoverTest) run(ctx context.Context, rounds int, rate float64) error 
 		r.Steal = figures.Optional(system.StealPercent(from, to))
 	}
 	r.P50 = figures.Median(r.Each)
-	r.Max = figures.Highest(r.Each)
 	r.CatchUpP50 = figures.Median(t.catchUp)
 	if err := b.Settle(ctx); err != nil {
 		return err
@@ -116,7 +115,7 @@ func (t *failoverTest) rounds(ctx context.Context, n int) error {
 		return err
 	}
 	for i := range n {
-		if err := t.round(ctx); err != nil {
+		if err := attempt(func() { t.round(ctx) }); err != nil {
 			t.Problem("round %d: %v", i+1, err)
 			return ctx.Err() // what was accepted so far can still be accounted for
 		}
@@ -125,32 +124,24 @@ func (t *failoverTest) rounds(ctx context.Context, n int) error {
 	return nil
 }
 
-func (t *failoverTest) round(ctx context.Context) error {
+func (t *failoverTest) round(ctx context.Context) {
 	load, r := t.loaded.Load, &t.result
 	load.ListenForSilence()
-	if err := t.SuperviseFor(ctx, calm); err != nil {
-		return err
-	}
+	must(t.SuperviseFor(ctx, calm))
 	leader := t.Leader()
 	if leader == nil {
-		return errors.New("the cluster has no leader, although no coordinator was killed")
+		failf("the cluster has no leader, although no coordinator was killed")
 	}
 	r.Undisturbed = max(r.Undisturbed, figures.Millis(load.Silence()))
+
 	load.ListenForSilence()
-	if err := t.Inject(ctx, faults.Killed, leader); err != nil {
-		return err
-	}
-	if _, err := t.AwaitLeader(ctx); err != nil {
-		return err
-	}
-	if err := t.awaitReports(ctx, 2*t.loaded.Flags.Hosts); err != nil {
-		return err
-	}
-	r.Each = append(r.Each, figures.Millis(load.Silence()))
-	began := time.Now()
-	err := t.Recover(ctx, leader)
-	t.catchUp = append(t.catchUp, figures.Millis(time.Since(began)))
-	return err
+	must(t.Inject(ctx, faults.Killed, leader))
+	get(t.AwaitLeader(ctx))
+	must(t.awaitReports(ctx, 2*t.loaded.Flags.Hosts))
+	gap := figures.Millis(load.Silence())
+	r.Each = append(r.Each, gap)
+	r.Max = max(r.Max, gap)
+	t.catchUp = append(t.catchUp, figures.Millis(timed(func() { must(t.Recover(ctx, leader)) })))
 }
 
 // awaitReports waits until n more reports have been accepted.

@@ -17,7 +17,7 @@ import (
 )
 
 type benchKillCommand struct {
-	Rounds int    `help:"Number of rounds." default:"20"`
+	Rounds int    `help:"Number of rounds." default:"20" range:"1 to 1000000" unit:"rounds"`
 	Seed   uint64 `help:"Random seed for the timing and victims of kills; 0: use the clock." default:"0"`
 }
 
@@ -57,9 +57,6 @@ const killPrimes = "2433654"
 
 // Run runs the rounds.
 func (c *benchKillCommand) Run(a *terminal.Terminal) error {
-	if c.Rounds < 1 {
-		return terminal.Usagef("--rounds %d: want at least 1", c.Rounds)
-	}
 	cluster, remove, err := processes.Temporary(a, "", "sheaf-kill-")
 	if err != nil {
 		return err
@@ -67,7 +64,7 @@ func (c *benchKillCommand) Run(a *terminal.Terminal) error {
 	defer remove()
 	k := &killTest{Harness: faults.New(a, cluster, c.Seed)}
 	k.result.Report = &k.Report
-	if err := k.start(a.Context); err != nil {
+	if err := attempt(func() { k.start(a.Context) }); err != nil {
 		return err
 	}
 	return k.Conclude(k.run(a.Context, c.Rounds), &k.result, func() {
@@ -81,22 +78,18 @@ type killTest struct {
 	result killResult
 }
 
-func (k *killTest) start(ctx context.Context) error {
+func (k *killTest) start(ctx context.Context) {
 	k.Say("Starting three coordinators and three volunteers (seed %d)", k.Report.Seed)
-	if err := k.AddCoordinators(ctx, 3, "--timing", "lan"); err != nil {
-		return err
-	}
+	must(k.AddCoordinators(ctx, 3, "--timing", "lan"))
 	for i := range 3 {
-		if _, err := k.AddClient(fmt.Sprint("volunteer-", i+1), "--cores", "1"); err != nil {
-			return err
-		}
+		get(k.AddClient(fmt.Sprint("volunteer-", i+1), "--cores", "1"))
 	}
-	return k.AddExamples()
+	must(k.AddExamples())
 }
 
 func (k *killTest) run(ctx context.Context, rounds int) error {
 	for ; k.result.Rounds < rounds; k.result.Rounds++ {
-		if err := k.round(ctx); err != nil {
+		if err := attempt(func() { k.round(ctx) }); err != nil {
 			return fmt.Errorf("round %d: %w", k.result.Rounds+1, err)
 		}
 	}
@@ -104,29 +97,15 @@ func (k *killTest) run(ctx context.Context, rounds int) error {
 }
 
 // round submits a job, kills and restarts processes, and checks the job.
-func (k *killTest) round(ctx context.Context) error {
-	id, err := k.SubmitText(ctx, killJob)
-	if err != nil {
-		return err
-	}
-	if err := k.SuperviseFor(ctx, k.upTo(2500*time.Millisecond)); err != nil {
-		return err
-	}
+func (k *killTest) round(ctx context.Context) {
+	id := get(k.SubmitText(ctx, killJob))
+	must(k.SuperviseFor(ctx, k.upTo(2500*time.Millisecond)))
 	kind, victims := k.choose()
-	if err := k.Strike(ctx, kind, k.upTo(1500*time.Millisecond), victims...); err != nil {
-		return err
-	}
-	job, err := k.AwaitDone(ctx, id)
-	if err != nil {
-		return err
-	}
-	if _, err := k.AuditJob(ctx, job); err != nil {
-		return err
-	}
-	if err := k.checkResult(ctx, job); err != nil {
-		return err
-	}
-	return k.CheckStates(ctx)
+	must(k.Strike(ctx, kind, k.upTo(1500*time.Millisecond), victims...))
+	job := get(k.AwaitDone(ctx, id))
+	get(k.AuditJob(ctx, job))
+	k.checkResult(ctx, job)
+	must(k.CheckStates(ctx))
 }
 
 func (k *killTest) upTo(most time.Duration) time.Duration {
@@ -146,17 +125,14 @@ func (k *killTest) choose() (faults.Kind, []*processes.Process) {
 	return faults.Killed, k.Coordinators[i : i+1]
 }
 
-func (k *killTest) checkResult(ctx context.Context, job protocol.JobView) error {
+func (k *killTest) checkResult(ctx context.Context, job protocol.JobView) {
 	k.result.Root = cmp.Or(k.result.Root, job.ResultRoot)
 	if job.ResultRoot != k.result.Root {
 		k.Problem("job %s has the result root %s, but the first round had %s", job.Job, job.ResultRoot, k.result.Root)
 	}
 	out := filepath.Join(k.Dir, "out-"+job.Job.String())
-	if _, err := k.Command(ctx, "job", "fetch", job.Job.String(), "--out", out, "--server", strings.Join(k.URLs(), ",")); err != nil {
-		return err
-	}
+	get(k.Command(ctx, "job", "fetch", job.Job.String(), "--out", out, "--server", strings.Join(k.URLs(), ",")))
 	if b, err := os.ReadFile(filepath.Join(out, "reduced", "stdout")); err != nil || !strings.Contains(string(b), ","+killPrimes+",") {
 		k.Problem("the result of job %s is %q (%v), want %s primes", job.Job, b, err, killPrimes)
 	}
-	return nil
 }

@@ -2,9 +2,7 @@ package trials
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -21,9 +19,9 @@ import (
 )
 
 type benchReplaceCommand struct {
-	Times int    `help:"Number of times to destroy and replace each coordinator and its disk." default:"2"`
-	Tasks uint64 `help:"Number of tasks in the job, in whole chunks of 4096." default:"8192"`
-	Hosts int    `help:"Number of simulated hosts, each with its own account." default:"16"`
+	Times int    `help:"Number of times to destroy and replace each coordinator and its disk." default:"2" range:"1 to 1000"`
+	Tasks uint64 `help:"Number of tasks in the job, in whole chunks of 4096." default:"8192" range:"4096 to 1048576" unit:"tasks"`
+	Hosts int    `help:"Number of simulated hosts, each with its own account." default:"16" range:"2 to 1000" unit:"hosts"`
 	Seed  uint64 `help:"Random seed for the timing of failures; 0: use the clock." default:"0"`
 	Dir   string `help:"Directory for the coordinators' data. Default: the system's temporary directory." type:"path" placeholder:"DIR"`
 }
@@ -50,22 +48,8 @@ type replaceResult struct {
 	P50     float64   `json:"replace_s_p50"`
 }
 
-// replaceJob has outputs of all sizes, and deadlines that do not pass.
-const replaceJob = `name: replace
-project: replace
-program: examples/primes/count.wasm
-args: ["{from}", "{to}"]
-split: {range: {from: 0, to: %d, step: 1}}
-check: {replicate: 2, max_attempts: 50}
-limits: {work: 1G, memory: 4MiB, output: 2MiB, wall: 10m, deadline: 1d}
-`
-
 // Run destroys and replaces coordinators.
 func (c *benchReplaceCommand) Run(a *terminal.Terminal) error {
-	if err := errors.Join(terminal.InRange("--times", int64(c.Times), 1, 1000, ""), terminal.InRange("--hosts", int64(c.Hosts), 2, 1000, "hosts"),
-		terminal.InRange("--tasks", int64(min(c.Tasks, 1<<40)), 4096, 1<<20, "tasks")); err != nil {
-		return err
-	}
 	cluster, remove, err := processes.Temporary(a, c.Dir, "sheaf-replace-")
 	if err != nil {
 		return err
@@ -73,11 +57,11 @@ func (c *benchReplaceCommand) Run(a *terminal.Terminal) error {
 	defer remove()
 	t := &replaceTest{Harness: faults.New(a, cluster, c.Seed)}
 	t.result = replaceResult{Report: &t.Report, Tasks: (c.Tasks + 4095) / 4096 * 4096}
-	if err := t.start(a.Context, c.Hosts); err != nil {
+	if err := attempt(func() { t.start(a.Context, c.Hosts) }); err != nil {
 		return err
 	}
 	r := &t.result
-	return t.Conclude(t.run(a.Context, c.Times), r, func() {
+	return t.Conclude(attempt(func() { t.run(a.Context, c.Times) }), r, func() {
 		a.Item("replacing", "%.1f s (median)", r.P50)
 		a.Item("reports", "%d accepted, %d of them during replacements", r.Reports, r.During)
 		a.Item("outputs", "%d of %d fetched and compared", r.Fetched, r.Tasks)
@@ -96,84 +80,59 @@ type replaceTest struct {
 	done     atomic.Bool   // the job has ended
 }
 
-func (t *replaceTest) start(ctx context.Context, hosts int) (err error) {
+func (t *replaceTest) start(ctx context.Context, hosts int) {
 	t.Say("Starting three coordinators and %s (seed %d)", terminal.Plural(hosts, "simulated host"), t.Report.Seed)
-	if err := errors.Join(t.AddExamples(), t.AddCoordinators(ctx, 3)); err != nil {
-		return err
-	}
-	t.job, err = t.SubmitText(ctx, fmt.Sprintf(replaceJob, t.result.Tasks))
-	if err != nil {
-		return err
-	}
+	must(t.AddExamples())
+	must(t.AddCoordinators(ctx, 3))
+	// The deadlines do not pass.
+	t.job = get(t.SubmitText(ctx, fmt.Sprintf(primesJob, t.result.Tasks, 1, "replicate: 2, max_attempts: 50", "work: 1G, memory: 4MiB, output: 2MiB, wall: 10m, deadline: 1d")))
 	for n := range hosts {
-		h, err := enrolHost(ctx, t.URLs(), n, replaceFacts)
-		if err != nil {
-			return err
-		}
+		h := get(enrolHost(ctx, get(connect(t.URLs())), n, replaceFacts))
 		t.hosts = append(t.hosts, &replaceHost{simulatedHost: h, test: t, receipts: map[task.AttemptID]task.Digest{}})
 	}
-	return nil
 }
 
-func (t *replaceTest) run(ctx context.Context, times int) error {
+func (t *replaceTest) run(ctx context.Context, times int) {
 	var job protocol.JobView
 	g, loaded := errgroup.WithContext(ctx)
 	for _, h := range t.hosts {
-		g.Go(func() error { return h.run(loaded) })
+		goAttempt(g, func() { h.run(loaded) })
 	}
-	g.Go(func() (err error) {
+	goAttempt(g, func() {
 		defer t.done.Store(true)
-		if err := t.replaceAll(loaded, times); err != nil {
-			return err
-		}
+		t.replaceAll(loaded, times)
 		t.hurry.Store(true)
-		job, err = t.AwaitDone(loaded, t.job)
-		return err
+		job = get(t.AwaitDone(loaded, t.job))
 	})
-	if err := g.Wait(); err != nil {
-		return err
-	}
-	if err := t.audit(ctx, job); err != nil {
-		return err
-	}
+	must(g.Wait())
+	t.audit(ctx, job)
+
 	victim := t.Coordinators[t.Rand.IntN(3)]
-	if err := t.Inject(ctx, faults.Killed, victim); err != nil {
-		return err
-	}
-	if err := cmp.Or(t.fetchAll(ctx, victim), t.Recover(ctx, victim)); err != nil {
-		return err
-	}
-	return t.FinalChecks(ctx)
+	must(t.Inject(ctx, faults.Killed, victim))
+	t.fetchAll(ctx, victim)
+	must(t.Recover(ctx, victim))
+	must(t.FinalChecks(ctx))
 }
 
 // replaceAll replaces each coordinator the given number of times.
-func (t *replaceTest) replaceAll(ctx context.Context, times int) error {
+func (t *replaceTest) replaceAll(ctx context.Context, times int) {
 	r := &t.result
 	for range times {
 		for _, i := range t.Rand.Perm(3) {
-			if err := t.SuperviseFor(ctx, time.Duration(500+t.Rand.IntN(1500))*time.Millisecond); err != nil {
-				return err
-			}
-			began := time.Now()
-			if err := t.Strike(ctx, faults.Destroyed, 0, t.Coordinators[i]); err != nil {
-				return err
-			}
-			r.Each = append(r.Each, terminal.Round(time.Since(began).Seconds(), 2))
+			must(t.SuperviseFor(ctx, time.Duration(500+t.Rand.IntN(1500))*time.Millisecond))
+			took := timed(func() { must(t.Strike(ctx, faults.Destroyed, 0, t.Coordinators[i])) })
+			r.Each = append(r.Each, terminal.Round(took.Seconds(), 2))
 		}
 	}
 	r.P50 = figures.Median(r.Each)
 	r.During = t.accepted.Load()
 	t.Say("All the original disks are gone. Waiting for the job to be done")
-	return nil
 }
 
 // audit looks for every accepted report among the job's attempts.
-func (t *replaceTest) audit(ctx context.Context, job protocol.JobView) error {
+func (t *replaceTest) audit(ctx context.Context, job protocol.JobView) {
 	t.result.Reports = t.accepted.Load()
-	attempts, err := t.AuditJob(ctx, job)
-	if err != nil {
-		return err
-	}
+	attempts := get(t.AuditJob(ctx, job))
 	for _, h := range t.hosts {
 		for id, output := range h.receipts {
 			a := attempts[id]
@@ -182,25 +141,17 @@ func (t *replaceTest) audit(ctx context.Context, job protocol.JobView) error {
 			}
 		}
 	}
-	return nil
 }
 
 // fetchAll compares the output of every task, fetching from the two coordinators that are still running.
-func (t *replaceTest) fetchAll(ctx context.Context, down *processes.Process) error {
+func (t *replaceTest) fetchAll(ctx context.Context, down *processes.Process) {
 	t.Say("Fetching the output of every task from the other coordinators")
-	if _, err := t.AwaitLeader(ctx); err != nil {
-		return err
-	}
+	get(t.AwaitLeader(ctx))
 	left := slices.DeleteFunc(t.URLs(), func(url string) bool { return url == down.URL })
-	spec, err := t.JobSpec(left[0], t.job)
-	if err != nil {
-		return err
-	}
-	for i := uint64(0); i < t.result.Tasks && ctx.Err() == nil; i++ {
-		made, err := spec.Task(t.job, 0, i, nil)
-		if err != nil {
-			return err
-		}
+	spec := get(t.JobSpec(left[0], t.job))
+	for i := range t.result.Tasks {
+		must(ctx.Err())
+		made := get(spec.Task(t.job, 0, i, nil))
 		want := replaceOutput(i, made.Sum())
 		got, err := t.Get(left[i%2] + protocol.OutputPath(t.job, 0, i, 0))
 		if err != nil || !bytes.Equal(got, want) {
@@ -209,5 +160,4 @@ func (t *replaceTest) fetchAll(ctx context.Context, down *processes.Process) err
 		}
 		t.result.Fetched++
 	}
-	return ctx.Err()
 }

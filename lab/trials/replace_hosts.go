@@ -1,10 +1,7 @@
 package trials
 
 import (
-	"bytes"
 	"context"
-	"errors"
-	"io"
 	"math/rand/v2"
 	"time"
 
@@ -35,7 +32,7 @@ type replaceHost struct {
 	receipts map[task.AttemptID]task.Digest // of the list of outputs
 }
 
-var replaceFacts = protocol.HostFacts{Client: "bench", OS: "linux", Arch: "amd64", Cores: 16, Memory: 1 << 30}
+var replaceFacts = hostFacts(16)
 
 const (
 	replaceWant = 8                      // tasks in each exchange
@@ -43,44 +40,31 @@ const (
 )
 
 // run exchanges until the job is done.
-func (h *replaceHost) run(ctx context.Context) error {
+func (h *replaceHost) run(ctx context.Context) {
 	defer h.remote.Close()
 	var held []protocol.Attempt
 	for !h.test.done.Load() {
-		var err error
-		held, err = h.exchange(ctx, held)
-		if err != nil {
-			return err
-		}
+		held = h.exchange(ctx, held)
 		pause := replacePace
 		if h.test.hurry.Load() && len(held) > 0 {
 			pause = time.Millisecond
 		}
-		if !pace.Sleep(ctx, pause) {
-			return ctx.Err()
-		}
+		pace.Sleep(ctx, pause)
+		must(ctx.Err())
 	}
-	return nil
 }
 
 // exchange reports the results of the given attempts, and returns new attempts.
-func (h *replaceHost) exchange(ctx context.Context, held []protocol.Attempt) ([]protocol.Attempt, error) {
-	reports := make([]protocol.Report, len(held))
-	for i := range held {
-		var err error
-		reports[i], err = h.report(ctx, &held[i])
-		if err != nil {
-			return nil, err
-		}
+func (h *replaceHost) exchange(ctx context.Context, held []protocol.Attempt) []protocol.Attempt {
+	var reports []protocol.Report
+	for _, a := range held {
+		reports = append(reports, h.report(ctx, &a))
 	}
-	reply, err := h.request(ctx, protocol.PurposeExchange, protocol.Exchange{Reports: reports, Want: replaceWant, AllowAll: true, Facts: replaceFacts})
-	if err != nil {
-		return nil, err
+	reply := get(h.request(ctx, protocol.PurposeExchange, protocol.Exchange{Reports: reports, Want: replaceWant, AllowAll: true, Facts: replaceFacts})).Exchange
+	if reply == nil || len(reply.Acks) != len(reports) {
+		failf("the response does not match the exchange")
 	}
-	if reply.Exchange == nil || len(reply.Exchange.Acks) != len(reports) {
-		return nil, errors.New("the response does not match the exchange")
-	}
-	for i, ack := range reply.Exchange.Acks {
+	for i, ack := range reply.Acks {
 		switch ack {
 		case protocol.AckAccepted:
 			h.receipts[held[i].ID] = task.Sum(reports[i].Outputs)
@@ -89,19 +73,18 @@ func (h *replaceHost) exchange(ctx context.Context, held []protocol.Attempt) ([]
 			h.test.Problem("the report of attempt %d was refused, as if its upload had been lost", held[i].ID)
 		}
 	}
-	return reply.Exchange.Attempts, nil
+	return reply.Attempts
 }
 
 // report makes up a result, and uploads it if it is too large for an exchange.
-func (h *replaceHost) report(ctx context.Context, a *protocol.Attempt) (protocol.Report, error) {
+func (h *replaceHost) report(ctx context.Context, a *protocol.Attempt) protocol.Report {
 	out := replaceOutput(a.Task.Index, a.Task.Sum())
 	list := task.OutputList{{Name: task.OutputStdout, Size: int64(len(out)), Digest: task.Sum(out)}}
 	r := protocol.Report{Attempt: a.ID, Task: a.Task.Sum(), Work: 5_000_000, Outputs: list.Encode()}
 	if len(out) <= protocol.MaxInline {
 		r.Inline = [][]byte{out}
-		return r, nil
+	} else {
+		must(h.remote.UploadOutput(ctx, h.key, a.ID, list[0].Digest, list[0].Size, opener(out)))
 	}
-	return r, h.remote.UploadOutput(ctx, h.key, a.ID, list[0].Digest, list[0].Size, func() (io.ReadCloser, error) {
-		return io.NopCloser(bytes.NewReader(out)), nil
-	})
+	return r
 }

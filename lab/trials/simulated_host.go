@@ -1,9 +1,11 @@
 package trials
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"fmt"
+	"io"
 	"log/slog"
 	"time"
 
@@ -21,15 +23,21 @@ type simulatedHost struct {
 	envelope protocol.Envelope // of its latest request
 }
 
-// enrolHost enrols the host with the number n. The caller closes its remote.
-func enrolHost(ctx context.Context, urls []string, n int, facts protocol.HostFacts) (*simulatedHost, error) {
+// hostFacts is what a simulated host with some cores says of itself.
+func hostFacts(cores uint16) protocol.HostFacts {
+	return protocol.HostFacts{Client: "bench", OS: "linux", Arch: "amd64", Cores: cores, Memory: 1 << 30}
+}
+
+// connect returns a remote for simulated hosts, which the caller closes.
+func connect(urls []string) (*remote.Remote, error) {
+	return remote.Open(remote.Config{URLs: urls, Patience: 2 * time.Minute, Random: remote.NewRandom(), Logger: slog.New(slog.DiscardHandler)})
+}
+
+// enrolHost enrols the host with the number n.
+func enrolHost(ctx context.Context, r *remote.Remote, n int, facts protocol.HostFacts) (*simulatedHost, error) {
 	key := func(kind string) ed25519.PrivateKey {
 		seed := task.Sum(fmt.Appendf(nil, "simulated %s %d", kind, n))
 		return ed25519.NewKeyFromSeed(seed[:])
-	}
-	r, err := remote.Open(remote.Config{URLs: urls, Patience: 2 * time.Minute, Random: remote.NewRandom(), Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		return nil, err
 	}
 	view, err := r.Cluster(ctx)
 	if err != nil {
@@ -52,4 +60,9 @@ func (h *simulatedHost) request(ctx context.Context, purpose protocol.Purpose, p
 	e.Payload = wire.Marshal(payload)
 	e.Sign(h.key)
 	return h.remote.Request(ctx, e)
+}
+
+// opener returns what a remote needs to upload some bytes.
+func opener(b []byte) remote.Opener {
+	return func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(b)), nil }
 }

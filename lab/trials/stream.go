@@ -1,25 +1,21 @@
 package trials
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sheafgrid/sheaf/examples"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/lab/processes"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -27,7 +23,7 @@ import (
 type benchStreamCommand struct {
 	Trajectories int           `help:"Number of independent trajectories." default:"1000"`
 	Steps        int           `help:"Number of tasks in each trajectory." default:"20"`
-	Hosts        int           `help:"Number of simulated hosts. Every tenth is ten times slower." default:"1000"`
+	Hosts        int           `help:"Number of simulated hosts. Every tenth is ten times slower." default:"1000" range:"2 to 10000" unit:"hosts"`
 	Task         time.Duration `help:"How long a task takes on a fast host." default:"4s"`
 	Jobs         int           `help:"Number of jobs that the stream may have at a time." default:"500"`
 	NewHosts     bool          `help:"Start with hosts that have never returned a result. The cluster reassigns their tasks sooner."`
@@ -43,20 +39,6 @@ func (*benchStreamCommand) Help() string {
 Times the same trajectories as a stream and as a job with rounds, each on a new coordinator. The hosts hold one task at a time and sleep instead of computing, and two of them run each task. The stream is the Python package's, so python3 must be able to import sheaf. With the defaults, this takes about 20 minutes.`
 }
 
-// streamResult is the last line of --json.
-type streamResult struct {
-	OK     bool       `json:"ok"`
-	Stream *timedWork `json:"stream,omitempty"`
-	Rounds *timedWork `json:"rounds,omitempty"`
-	Ratio  float64    `json:"ratio,omitempty"`
-}
-
-type timedWork struct {
-	Seconds float64 `json:"seconds"`
-	Results int64   `json:"results"` // that hosts returned
-	Jobs    int     `json:"jobs"`    // a chain counts as one
-}
-
 //go:embed trajectories.py
 var trajectoriesScript string
 
@@ -64,145 +46,94 @@ const (
 	slowEvery, slowness = 10, 10
 	busyCallEvery       = 15 * time.Second // often enough that a busy host does not count as gone
 
-	stepJob    = "project: trajectories\nprogram: count.wasm\ncheck: {replicate: 2}\n"
-	streamKeys = "args: [\"{trajectory}\", \"{step}\"]\ninputs: [{path: state, column: start}]\n"
-	warmUpJob  = "project: trajectories\nprogram: count.wasm\ncheck: {replicate: 1}\nsplit: {range: {to: %d, step: 1}}\n"
-	stepRounds = "split: {range: {to: %d, step: 1}}\nrounds: %d\n"
+	stepProgram = "project: trajectories\nprogram: examples/primes/count.wasm\n"
+	streamJob   = stepProgram + "check: {replicate: 2}\nargs: [\"{trajectory}\", \"{step}\"]\ninputs: [{path: state, column: start}]\n"
+	roundsJob   = stepProgram + "check: {replicate: 2}\nsplit: {range: {to: %d, step: 1}}\nrounds: %d\n"
+	warmUpJob   = stepProgram + "check: {replicate: 1}\nsplit: {range: {to: %d, step: 1}}\n"
 )
 
 // Run measures.
-func (c *benchStreamCommand) Run(a *terminal.Terminal) (err error) {
-	if err := errors.Join(
-		terminal.InRange("--trajectories", int64(c.Trajectories), 1, task.MaxResultTasks, "trajectories"), terminal.InRange("--steps", int64(c.Steps), 1, task.MaxRounds, "steps"),
-		terminal.InRange("--hosts", int64(c.Hosts), 2, 10_000, "hosts"),
-	); err != nil {
-		return err
-	}
-	r := streamResult{OK: true}
+func (c *benchStreamCommand) Run(a *terminal.Terminal) error { return conduct(a, c.measure) }
+
+func (c *benchStreamCommand) measure(t *trial) {
+	must(terminal.InRange("--trajectories", int64(c.Trajectories), 1, task.MaxResultTasks, "trajectories"))
+	must(terminal.InRange("--steps", int64(c.Steps), 1, task.MaxRounds, "steps"))
+	var stream, rounds float64
 	if c.Only != "rounds" {
-		r.Stream, err = c.time(a, "stream", streamKeys, c.stream)
+		stream = c.time(t, "stream", c.stream)
 	}
-	if c.Only != "stream" && err == nil {
-		r.Rounds, err = c.time(a, "rounds", fmt.Sprintf(stepRounds, c.Trajectories, c.Steps), rounds)
-	}
-	if err != nil {
-		return err
+	if c.Only != "stream" {
+		rounds = c.time(t, "rounds", c.rounds)
 	}
 	if c.Only == "" {
-		r.Ratio = terminal.Round(r.Stream.Seconds/r.Rounds.Seconds, 2)
-		a.Say("The stream takes %.2f times as long as the rounds.", r.Ratio)
+		t.record("ratio", stream/rounds, "times as long for the stream")
 	}
-	a.Print(r)
-	return nil
 }
 
-// time starts a cluster with its hosts, and times work on it. keys complete the job file.
-func (c *benchStreamCommand) time(a *terminal.Terminal, name, keys string, work func(context.Context, *processes.Cluster) error) (*timedWork, error) {
-	f, remove, err := processes.Temporary(a, "", "sheaf-stream-")
-	if err != nil {
-		return nil, err
-	}
-	defer remove()
-	program, err := fs.ReadFile(examples.Files(), "primes/count.wasm")
-	if err := errors.Join(err, os.WriteFile(filepath.Join(f.Dir, "count.wasm"), program, 0o644),
-		os.WriteFile(filepath.Join(f.Dir, "job.yaml"), []byte(stepJob+keys), 0o644), f.AddCoordinators(a.Context, 1)); err != nil {
-		return nil, err
-	}
-	a.Say("Timing the %s.", name)
-	ctx, stop := context.WithCancel(a.Context)
-	defer stop()
-	g, ctx := errgroup.WithContext(ctx)
-	var results atomic.Int64
+// time starts a cluster with its hosts, and returns the seconds that some work takes on it.
+func (c *benchStreamCommand) time(t *trial, name string, work func(context.Context, *cluster)) float64 {
+	t.Say("Timing the %s.", name)
+	f := t.newCluster(1)
+	defer f.Stop()
+
 	var hosts []*sleeper
 	for n := range c.Hosts {
-		h, err := enrolHost(ctx, f.URLs(), n, sleeperFacts)
-		if err != nil {
-			return nil, fmt.Errorf("simulated host %d: %w", n, err)
-		}
-		defer h.remote.Close()
-		takes := c.Task
+		r := get(connect(f.URLs()))
+		defer r.Close()
+		h := &sleeper{simulatedHost: get(enrolHost(t.Context, r, n, sleeperFacts)), usual: c.Task, takes: c.Task}
 		if n%slowEvery == slowEvery-1 {
-			takes *= slowness
+			h.takes *= slowness
 		}
-		hosts = append(hosts, &sleeper{simulatedHost: h, usual: c.Task, takes: takes})
+		hosts = append(hosts, h)
 	}
 	if !c.NewHosts {
-		if err := returnOneResult(ctx, f, hosts); err != nil {
-			return nil, err
-		}
+		f.returnOneResult(hosts)
 	}
+	var results atomic.Int64
+	ctx, stop := context.WithCancel(t.Context)
+	g, ctx := errgroup.WithContext(ctx)
 	for _, h := range hosts {
 		g.Go(func() error { return h.run(ctx, &results) })
 	}
-	var t timedWork
-	g.Go(func() error {
-		began := time.Now()
-		if err := work(ctx, f); err != nil {
-			return err
-		}
-		t.Seconds = terminal.Round(time.Since(began).Seconds(), 1)
-		stop()
-		return nil
-	})
-	if err := g.Wait(); err != nil {
-		return nil, err
-	}
-	view, err := f.View(f.Coordinators[0].URL)
-	t.Results, t.Jobs = results.Load(), view.Jobs.Done
-	if !c.NewHosts {
-		t.Jobs--
-	}
-	a.Say("  %.1f s, with %d results in %s", t.Seconds, t.Results, terminal.Plural(t.Jobs, "job"))
-	return &t, err
+	began := time.Now()
+	err := attempt(func() { work(ctx, f) })
+	seconds := time.Since(began).Seconds()
+	stop()
+	must(cmp.Or(g.Wait(), err))
+	t.record(name+"_s", seconds, fmt.Sprintf("with %d results", results.Load()))
+	return seconds
 }
 
 // returnOneResult lets each host return one result, as the hosts of a standing fleet have.
-func returnOneResult(ctx context.Context, f *processes.Cluster, hosts []*sleeper) error {
-	if err := os.WriteFile(filepath.Join(f.Dir, "first.yaml"), fmt.Appendf(nil, warmUpJob, len(hosts)), 0o644); err != nil {
-		return err
-	}
-	if _, err := f.SubmitJob(ctx, "first.yaml", filepath.Join(f.Dir, "publisher.key")); err != nil {
-		return err
-	}
+func (c *cluster) returnOneResult(hosts []*sleeper) {
+	c.submit(warmUpJob, len(hosts))
 	for _, h := range hosts {
 		x := protocol.Exchange{AllowAll: true, Facts: sleeperFacts, Want: 1}
-		reply, err := h.request(ctx, protocol.PurposeExchange, x)
-		if err != nil {
-			return err
+		reply := get(h.request(c.Context, protocol.PurposeExchange, x)).Exchange
+		if len(reply.Attempts) == 0 {
+			failf("a host got no first task. %s", reply.Reason.Sentence())
 		}
-		if len(reply.Exchange.Attempts) == 0 {
-			return fmt.Errorf("a host got no first task. %s", reply.Exchange.Reason.Sentence())
-		}
-		x.Want, x.Reports = 0, []protocol.Report{h.report(&reply.Exchange.Attempts[0])}
-		if _, err := h.request(ctx, protocol.PurposeExchange, x); err != nil {
-			return err
-		}
+		x.Want = 0
+		x.Reports = []protocol.Report{h.report(&reply.Attempts[0])}
+		get(h.request(c.Context, protocol.PurposeExchange, x))
 	}
-	return nil
 }
 
-func (c *benchStreamCommand) stream(ctx context.Context, f *processes.Cluster) error {
-	python := exec.CommandContext(ctx, "python3", "-c", trajectoriesScript, f.Dir, f.Coordinators[0].URL, fmt.Sprint(c.Trajectories), fmt.Sprint(c.Steps), fmt.Sprint(c.Jobs))
+func (c *benchStreamCommand) stream(ctx context.Context, f *cluster) {
+	f.write("job.yaml", []byte(streamJob))
+	python := exec.CommandContext(ctx, "python3", "-c", trajectoriesScript, f.Dir, f.URLs()[0], fmt.Sprint(c.Trajectories), fmt.Sprint(c.Steps), fmt.Sprint(c.Jobs))
 	python.Env = append(os.Environ(), "SHEAF_PROGRAM="+f.Binary)
 	if said, err := python.CombinedOutput(); err != nil {
-		return fmt.Errorf("the stream failed: %w\n%s", err, said)
+		failf("the stream failed: %w\n%s", err, said)
 	}
-	return nil
 }
 
-func rounds(ctx context.Context, f *processes.Cluster) error {
-	id, err := f.SubmitJob(ctx, "job.yaml", filepath.Join(f.Dir, "publisher.key"))
-	if err != nil {
-		return err
+func (c *benchStreamCommand) rounds(ctx context.Context, f *cluster) {
+	id := f.submit(roundsJob, c.Trajectories, c.Steps)
+	for pace.Sleep(ctx, time.Second) && !f.hasEnded(id, &protocol.JobView{}) {
 	}
-	j := protocol.JobView{State: "running"}
-	for j.State == "running" && err == nil && pace.Sleep(ctx, time.Second) {
-		err = f.Any(protocol.JobPath(id), &j)
-	}
-	if err == nil && j.State != "done" {
-		err = fmt.Errorf("the chain is %s. %s", j.State, j.WaitsFor)
-	}
-	return err
+	must(ctx.Err())
+	f.awaitDone(time.Minute, id)
 }
 
 // sleeper is a host with its own account, which sleeps for as long as a task would take.
@@ -212,7 +143,7 @@ type sleeper struct {
 	takes time.Duration
 }
 
-var sleeperFacts = protocol.HostFacts{Client: "bench", OS: "linux", Arch: "amd64", Cores: 1, Memory: 1 << 30}
+var sleeperFacts = hostFacts(1)
 
 // run works until ctx ends, and counts the results that it returns.
 func (h *sleeper) run(ctx context.Context, results *atomic.Int64) error {

@@ -1,23 +1,17 @@
 package trials
 
 import (
-	"context"
+	"cmp"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/terminal"
-	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/lab/processes"
-	"github.com/sheafgrid/sheaf/protocol"
-	"github.com/sheafgrid/sheaf/task"
 )
 
 type benchTrustCommand struct {
-	Tasks     uint64  `help:"Number of tasks. Each takes a fraction of a second." default:"20000"`
+	Tasks     uint64  `help:"Number of tasks. Each takes a fraction of a second." default:"20000" range:"1 to 10000000" unit:"tasks"`
 	Bound     float64 `help:"Maximum fraction of results that may be wrong." default:"0.01"`
 	NoReferee bool    `help:"Start no referee beside the waiting publisher."`
 }
@@ -58,220 +52,64 @@ var trustCrowd = []trustVolunteer{
 
 const ringText = "lies with two others in 10 %"
 
-// trustResult is the last line of --json.
-type trustResult struct {
-	OK            bool                `json:"ok"`
-	Tasks         uint64              `json:"tasks"`
-	Bound         float64             `json:"bound"`
-	PerResult     float64             `json:"executions_per_result"` // the referee's, too
-	WrongReturned uint64              `json:"wrong_returned"`
-	WrongAccepted int                 `json:"wrong_accepted"` // found by recomputing every task here
-	WrongRate     float64             `json:"accepted_wrong_rate"`
-	HonestStruck  int                 `json:"honest_struck"`
-	NotFound      int                 `json:"liars_not_found"` // of the ring and the sleeper
-	Settled       uint64              `json:"settled_by_referee"`
-	Lots          uint64              `json:"lots_drawn"` // always 0, since only old jobs have lots
-	LotsWaiting   uint64              `json:"lots_waiting"`
-	Sample        *protocol.Statement `json:"sample"`
-	Volunteers    []trustHostView     `json:"volunteers"`
-	JobSeconds    float64             `json:"job_seconds"`
-	Seconds       float64             `json:"seconds"`
-	Problems      []string            `json:"problems,omitempty"`
-}
-
-type trustHostView struct {
-	Name  string `json:"name"`
-	Does  string `json:"does"`
-	Right uint64 `json:"right"`
-	Wrong uint64 `json:"wrong"` // that it was found to have returned
-}
-
-// trustJob counts primes, a hundred numbers a task.
-const trustJob = `name: trust
-project: trust
-program: examples/primes/count.wasm
-args: ["{from}", "{to}"]
-split: {range: {from: 0, to: %d, step: 100}}
-check: {bound: %g}
-limits: {work: 1G, memory: 4MiB, output: 1KiB, wall: 1m, deadline: 5m}
-collect: concat
-`
-
 // Run runs the job.
-func (c *benchTrustCommand) Run(a *terminal.Terminal) error {
-	if err := terminal.InRange("--tasks", int64(c.Tasks), 1, 10_000_000, "tasks"); err != nil {
-		return err
-	}
+func (c *benchTrustCommand) Run(a *terminal.Terminal) error { return conduct(a, c.measure) }
+
+func (c *benchTrustCommand) measure(t *trial) {
 	if c.Bound < 1e-6 || c.Bound > 0.1 {
-		return terminal.Usagef("--bound %g: want 0.000001 to 0.1", c.Bound)
+		must(terminal.Usagef("--bound %g: want 0.000001 to 0.1", c.Bound))
 	}
-	f, remove, err := processes.Temporary(a, "", "sheaf-trust-")
-	if err != nil {
-		return err
-	}
-	defer remove()
-	t := &trustTest{Terminal: a, Cluster: f, result: trustResult{Tasks: c.Tasks, Bound: c.Bound}}
-	began := time.Now()
-	if err := t.run(a.Context, c); err != nil {
-		return err
-	}
-	t.result.Seconds = terminal.Round(time.Since(began).Seconds(), 1)
-	t.report()
-	if !t.result.OK {
-		return terminal.Told(terminal.ExitInvalid)
-	}
-	return nil
-}
-
-// trustTest is a job among volunteers that do not all deserve trust.
-type trustTest struct {
-	*terminal.Terminal
-	*processes.Cluster
-	result trustResult
-}
-
-func (t *trustTest) run(ctx context.Context, c *benchTrustCommand) error {
-	t.note("Starting a coordinator, a referee and twelve volunteers: five of them return wrong results")
-	if err := t.AddCoordinators(ctx, 1); err != nil {
-		return err
-	}
-	if err := t.AddExamples(); err != nil {
-		return err
-	}
-	if err := os.WriteFile(filepath.Join(t.Dir, "job.yaml"), fmt.Appendf(nil, trustJob, 100*c.Tasks, c.Bound), 0o644); err != nil {
-		return err
-	}
-	key := filepath.Join(t.Dir, "publisher.key")
-	id, err := t.SubmitJob(ctx, "job.yaml", key)
-	if err != nil {
-		return err
-	}
+	t.exitCode = terminal.ExitInvalid
+	t.Say("Starting a coordinator, a referee and twelve volunteers: five of them return wrong results.")
+	f := t.newCluster(1)
+	id := f.submit(primesJob+"collect: concat\n", 100*c.Tasks, 100, fmt.Sprint("bound: ", c.Bound), "work: 1G, memory: 4MiB, output: 1KiB, wall: 1m, deadline: 5m")
 	if !c.NoReferee {
-		if err := t.AddReferee("trust", key); err != nil {
-			return err
-		}
+		referee := &processes.Process{Name: "referee", Args: []string{
+			"client", "--join", f.URLs()[0], "--data", "referee", "--account", publisherKey, "--referee-for", "examples", "--cores", "1",
+		}}
+		f.Clients = append(f.Clients, referee)
+		must(f.Start(referee))
 	}
 	for _, v := range trustCrowd {
-		if _, err := t.AddClient(v.name, append([]string{"--cores", "1"}, v.flags...)...); err != nil {
-			return err
-		}
+		f.addVolunteer(v.name, v.flags...)
 	}
-	began := time.Now()
-	watch := []string{"job", "watch", id.String(), "--server", strings.Join(t.URLs(), ","), "--account", key}
-	if t.JSON {
-		watch = append(watch, "--json")
-	}
-	if err := t.Show(ctx, t.Terminal, watch...); err != nil {
-		return err
-	}
-	t.result.JobSeconds = terminal.Round(time.Since(began).Seconds(), 1)
-	return t.check(ctx, id)
-}
+	t.record("job_seconds", timed(func() { f.asPublisher("job", "watch", id.String()) }).Seconds(), "")
+	job := f.awaitDone(time.Minute, id)
+	t.record("executions_per_result", float64(job.Progress.Returned)/float64(c.Tasks), "including the referee's")
+	t.record("wrong_returned", job.Progress.Wrong, "results were found to be wrong")
+	t.record("sample", job.Sample, "")
+	f.judgeCrowd()
 
-func (t *trustTest) note(text string) {
-	if !t.JSON {
-		t.Say("%s.", text)
-	}
-}
-
-// check compares what was accepted with the truth, and who was found out with who lied.
-func (t *trustTest) check(ctx context.Context, id task.JobID) error {
-	r := &t.result
-	var job protocol.JobView
-	if err := t.Any(protocol.JobPath(id), &job); err != nil {
-		return err
-	}
-	if job.State != "done" || job.Progress == nil {
-		return fmt.Errorf("the job ended in state %s", job.State)
-	}
-	r.PerResult = terminal.Round(float64(job.Progress.Returned)/float64(r.Tasks), 3)
-	r.WrongReturned, r.Sample = job.Progress.Wrong, job.Sample
-	if err := t.judgeHosts(); err != nil {
-		return err
-	}
-	for _, p := range t.Clients {
+	for _, p := range f.Clients {
 		p.Kill() // they would only be in the way
 	}
-	if err := t.verify(ctx, id); err != nil {
-		return err
+	f.ask("job", "fetch", id.String(), "--out", "results")
+	if _, err := f.Command(t.Context, "verify", "results"); err != nil {
+		t.problem("%v", err)
 	}
-	t.note("Recomputing every task locally to verify the results")
-	wrong, err := t.Recompute(ctx, filepath.Join(t.Dir, "job.yaml"), job, nil)
-	if err != nil {
-		return err
+	t.Say("Recomputing every task locally to verify the results.")
+	wrong := len(get(f.Recompute(t.Context, f.path("job.yaml"), job, nil)))
+	t.record("wrong_accepted", wrong, "accepted results are wrong")
+	if float64(wrong) > c.Bound*float64(c.Tasks) {
+		t.problem("%d of %d results are wrong, which exceeds the bound", wrong, c.Tasks)
 	}
-	r.WrongAccepted, r.WrongRate = len(wrong), float64(len(wrong))/float64(r.Tasks)
-	if r.WrongRate > r.Bound {
-		t.problem("%d of %d results are wrong, which exceeds the bound", len(wrong), r.Tasks)
-	}
-	r.OK = len(r.Problems) == 0
-	return nil
 }
 
-func (t *trustTest) problem(format string, args ...any) {
-	t.result.Problems = append(t.result.Problems, fmt.Sprintf(format, args...))
-}
-
-// judgeHosts compares who was found out with who lied.
-func (t *trustTest) judgeHosts() error {
-	hosts, err := t.Hosts()
-	if err != nil {
-		return err
-	}
-	r := &t.result
-	for _, h := range hosts {
+// judgeCrowd compares who was found out with who lied.
+func (c *cluster) judgeCrowd() {
+	for _, h := range get(c.Hosts()) {
 		k := slices.IndexFunc(trustCrowd, func(v trustVolunteer) bool { return v.name == h.Name })
 		if k < 0 {
-			r.Settled = h.Valid
+			c.record("settled_by_referee", h.Valid, "tasks")
 			continue
 		}
 		v := trustCrowd[k]
-		r.Volunteers = append(r.Volunteers, trustHostView{Name: v.name, Does: v.does, Right: h.Valid, Wrong: h.Wrong})
+		c.Say("%-10s %8d right, %6d wrong; it %s", v.name, h.Valid, h.Wrong, cmp.Or(v.does, "is honest"))
 		switch {
 		case v.does == "" && h.Wrong > 0:
-			r.HonestStruck++
-			t.problem("%s is honest, but %d of its results were judged wrong", v.name, h.Wrong)
+			c.problem("%s is honest, but %d of its results were judged wrong", v.name, h.Wrong)
 		case v.found && h.Wrong == 0:
-			r.NotFound++
-			t.problem("%s %s, but was not caught", v.name, v.does)
+			c.problem("%s %s, but was not caught", v.name, v.does)
 		}
-	}
-	return nil
-}
-
-// verify fetches the results and checks them against their root.
-func (t *trustTest) verify(ctx context.Context, id task.JobID) error {
-	results := filepath.Join(t.Dir, "results")
-	if _, err := t.Command(ctx, "job", "fetch", id.String(), "--out", results, "--server", strings.Join(t.URLs(), ","), "--json"); err != nil {
-		return err
-	}
-	if _, err := t.Command(ctx, "verify", results, "--json"); err != nil {
-		t.problem("%v", err)
-	}
-	return nil
-}
-
-func (t *trustTest) report() {
-	r := &t.result
-	if t.JSON {
-		t.Print(r)
-		return
-	}
-	t.Say("")
-	t.Say("%-10s %8s %6s  %s", "volunteer", "right", "wrong", "what it did")
-	for _, v := range r.Volunteers {
-		does := v.Does
-		if does == "" {
-			does = "was honest"
-		}
-		t.Say("%-10s %8d %6d  %s", v.Name, v.Right, v.Wrong, does)
-	}
-	t.Say("")
-	t.Say("  executions per result        %.2f; the referee ran %d in total", r.PerResult, r.Settled)
-	t.Say("  wrong results                %d caught; %d of %d accepted results are wrong (limit: %d)", r.WrongReturned, r.WrongAccepted, r.Tasks, int(r.Bound*float64(r.Tasks)))
-	t.Say("  the publisher's sample       %s", r.Sample)
-	t.Say("  time                         %s, of which the job took %s", quantity.DurationText(time.Duration(r.Seconds*float64(time.Second))), quantity.DurationText(time.Duration(r.JobSeconds*float64(time.Second))))
-	for _, p := range r.Problems {
-		t.Say("PROBLEM: %s", p)
 	}
 }
