@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/sheafgrid/sheaf/lab/fleet"
+	"github.com/sheafgrid/sheaf/lab/scenario"
 )
 
 func run(t *testing.T, scenario string) *fleet.Result {
@@ -192,7 +193,7 @@ func TestScenariosThatCannotBe(t *testing.T) {
 		"", "# nothing", "hosts: []", "hosts: 3", "projects: []", "days: 0", "projects: [{class: rich}]", "projects: [{name: A b}]", "hosts: [{count: 200000, cores: 1000}]",
 		"projects: [{count: 1000, names: 1000}]", "hosts: [{online: sometimes}]", "projects: [{check: {replicate: 0}}]", "fleets: 1", "floors: {civic: 0.9}", "carbon: {DE: [1, 2]}", "carbon: {atlantis: 3}", "hosts: [{region: moon}]", "projects: [{every: 0.001}]", "projects: [{slack: 0.1}]", "projects: [{}, {}]", "projects: [{name: a, count: 2}, {name: a-1}]",
 	} {
-		if _, err := fleet.Parse([]byte(text)); !errors.Is(err, fleet.ErrScenario) {
+		if _, err := fleet.Parse([]byte(text)); !errors.Is(err, scenario.Err) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -11,37 +10,23 @@ import (
 	"github.com/sheafgrid/sheaf/internal/carbon"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
+	"github.com/sheafgrid/sheaf/lab/scenario"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/charter"
 )
 
-// ErrScenario is wrapped by every error about what a scenario says.
-var ErrScenario = errors.New("scenario cannot be used")
-
-// MaxScenario is the most bytes that a scenario may have.
-const MaxScenario = 1 << 20
-
-type reader struct{ yamlfile.Reader }
+type reader struct{ *scenario.Reader }
 
 // Parse reads a scenario file. What it does not say is as in Default.
 func Parse(b []byte) (*Scenario, error) {
-	r, s := &reader{yamlfile.Reader{What: "scenario", Most: MaxScenario, Empty: "the file is empty; specify at least one setting, such as days: 7"}}, Default()
-	if n := r.Document(b); n != nil {
-		r.scenario(n, &s)
-	}
-	if err := r.Err(ErrScenario); err != nil {
-		return nil, err
-	}
-	return &s, nil
+	s := Default()
+	err := scenario.Parse(b, "days: 7", func(r *scenario.Reader, n *yaml.Node) { reader{r}.scenario(n, &s) })
+	return &s, err
 }
 
-func (r *reader) scenario(n *yaml.Node, s *Scenario) {
-	k := r.Keys("", n, "days", "seed", "leads", "floors", "lent_minutes", "carbon", "hosts", "projects")
-	r.Whole("days", k["days"], &s.Days, 1, maxDays)
-	seed := int(s.Seed)
-	r.Whole("seed", k["seed"], &seed, 0, 1<<53)
-	s.Seed = uint64(seed)
-	r.Number("leads", k["leads"], &s.Leads, 0, 24*maxDays)
+func (r reader) scenario(n *yaml.Node, s *Scenario) {
+	k := r.Fill("", n, s, "seed", "floors", "lent_minutes", "carbon", "hosts", "projects")
+	r.Seed(k["seed"], &s.Seed)
 	r.policy(k, &s.Policy)
 	if v := k["carbon"]; v != nil {
 		r.carbon(v, s)
@@ -59,13 +44,13 @@ func (r *reader) scenario(n *yaml.Node, s *Scenario) {
 		}
 	}
 	r.room(k, s)
-	if r.Err(ErrScenario) == nil {
+	if len(r.Mistakes()) == 0 {
 		r.names(k["projects"], s)
 	}
 }
 
 // names refuses what two projects would be called.
-func (r *reader) names(n *yaml.Node, s *Scenario) {
+func (r reader) names(n *yaml.Node, s *Scenario) {
 	known := map[string]bool{}
 	for i := range s.Projects {
 		p := &s.Projects[i]
@@ -85,7 +70,7 @@ func (r *reader) names(n *yaml.Node, s *Scenario) {
 }
 
 // policy reads what of the cluster's rules is to be tried.
-func (r *reader) policy(k map[string]*yaml.Node, p *charter.Policy) {
+func (r reader) policy(k map[string]*yaml.Node, p *charter.Policy) {
 	if v := k["floors"]; v != nil {
 		f := r.Keys("floors", v, "newcomer", "education", "civic", "guest")
 		for _, c := range []struct {
@@ -106,7 +91,7 @@ func (r *reader) policy(k map[string]*yaml.Node, p *charter.Policy) {
 }
 
 // carbon reads how clean power is in each region: one number, or one for each hour or half-hour.
-func (r *reader) carbon(n *yaml.Node, s *Scenario) {
+func (r reader) carbon(n *yaml.Node, s *Scenario) {
 	if n.Kind != yaml.MappingNode {
 		r.Wrong("carbon", n, "regions with grams of CO2e per kWh, such as {DE: 250}")
 		return
@@ -130,7 +115,7 @@ func (r *reader) carbon(n *yaml.Node, s *Scenario) {
 }
 
 // room refuses what is more than the harness can hold.
-func (r *reader) room(k map[string]*yaml.Node, s *Scenario) {
+func (r reader) room(k map[string]*yaml.Node, s *Scenario) {
 	events, names := 2, 0
 	for i := range s.Hosts {
 		events += s.Hosts[i].Count * (s.Hosts[i].Cores + 2)
@@ -150,36 +135,22 @@ func (r *reader) room(k map[string]*yaml.Node, s *Scenario) {
 	}
 }
 
-func (r *reader) hosts(path string, n *yaml.Node) Hosts {
+func (r reader) hosts(path string, n *yaml.Node) Hosts {
 	h := defaultHosts()
-	k := r.Keys(path, n, "region", "count", "cores", "speed", "spread", "memory", "watts", "owner", "names", "networks", "online")
+	k := r.Fill(path, n, &h, "region", "owner", "online")
 	path += "."
 	r.region(path+"region", k["region"], &h.Region)
 	r.name(path+"owner", k["owner"], &h.Owner)
-	r.Whole(path+"count", k["count"], &h.Count, 1, 200_000)
-	r.Whole(path+"cores", k["cores"], &h.Cores, 1, 1024)
-	r.Number(path+"speed", k["speed"], &h.Speed, 0.01, 100)
-	r.Number(path+"spread", k["spread"], &h.Spread, 0, 0.9)
-	r.Whole(path+"memory", k["memory"], &h.Memory, 1, 1<<20)
-	r.Number(path+"watts", k["watts"], &h.Watts, 0, 1000)
-	r.Whole(path+"names", k["names"], &h.Names, 1, 200_000)
-	r.Whole(path+"networks", k["networks"], &h.Nets, 1, 200_000)
-	if v := k["online"]; v != nil && !yamlfile.Is(v, "always") {
-		if v.Kind != yaml.MappingNode {
-			r.Wrong(path+"online", v, "always or {from: 18, hours: 6}")
-			return h
-		}
-		o := r.Keys(path+"online", v, "from", "hours")
+	if v := k["online"]; r.Details(path+"online", v, "always", "{from: 18, hours: 6}") {
 		h.Online.Hours = 12
-		r.Number(path+"online.from", o["from"], &h.Online.From, 0, 24)
-		r.Number(path+"online.hours", o["hours"], &h.Online.Hours, 1, 24)
+		r.Fill(path+"online", v, &h.Online)
 	}
 	return h
 }
 
-func (r *reader) projects(path string, n *yaml.Node) Projects {
+func (r reader) projects(path string, n *yaml.Node) Projects {
 	p := defaultProjects()
-	k := r.Keys(path, n, "name", "class", "count", "names", "parts", "jobs", "load", "tasks", "minutes", "spread", "wall", "memory", "from", "every", "slack", "rhythm", "check")
+	k := r.Fill(path, n, &p, "name", "class", "tasks", "memory", "check")
 	path += "."
 	r.name(path+"name", k["name"], &p.Name)
 	if v := k["class"]; v != nil {
@@ -187,26 +158,14 @@ func (r *reader) projects(path string, n *yaml.Node) Projects {
 			r.Wrong(path+"class", v, "open, newcomer, education, civic or guest")
 		}
 	}
-	r.Whole(path+"count", k["count"], &p.Count, 1, maxProjects)
-	r.Whole(path+"names", k["names"], &p.Names, 1, maxProjects)
-	r.Whole(path+"parts", k["parts"], &p.Parts, 1, maxProjects)
-	r.Whole(path+"jobs", k["jobs"], &p.Jobs, 1, 10_000)
-	r.Number(path+"load", k["load"], &p.Load, 0, 1000)
 	r.Whole(path+"tasks", k["tasks"], &p.Tasks, 1, task.MaxTasks)
-	r.Number(path+"minutes", k["minutes"], &p.Minutes, 0.1, 60*24)
-	r.Number(path+"spread", k["spread"], &p.Spread, 0, 2)
-	r.Number(path+"wall", k["wall"], &p.Wall, 0.1, 60*24*7)
 	r.Whole(path+"memory", k["memory"], &p.Memory, 1, int(task.MaxMemory>>20))
-	r.Number(path+"from", k["from"], &p.From, 0, 24*maxDays)
-	r.Number(path+"every", k["every"], &p.Every, 0, 24*maxDays)
 	if p.Every > 0 && p.Every < 0.01 {
 		r.Wrong(path+"every", k["every"], "0, for one job, or at least 0.01 hours")
 	}
-	r.Number(path+"slack", k["slack"], &p.Slack, 0, 24*30)
 	if p.Slack > 0 && p.Slack < 1 {
 		r.Wrong(path+"slack", k["slack"], "0, for none, or at least 1 hour")
 	}
-	r.Number(path+"rhythm", k["rhythm"], &p.Rhythm, 0, 1)
 	switch v := k["check"]; {
 	case v == nil:
 	case yamlfile.Is(v, "bound"):
@@ -223,7 +182,7 @@ func (r *reader) projects(path string, n *yaml.Node) Projects {
 }
 
 // region reads a country, or a part of one.
-func (r *reader) region(path string, n *yaml.Node, to *task.Region) {
+func (r reader) region(path string, n *yaml.Node, to *task.Region) {
 	if n == nil {
 		return
 	}
@@ -236,7 +195,7 @@ func (r *reader) region(path string, n *yaml.Node, to *task.Region) {
 }
 
 // name reads a short word.
-func (r *reader) name(path string, n *yaml.Node, to *string) {
+func (r reader) name(path string, n *yaml.Node, to *string) {
 	switch {
 	case n == nil:
 	case n.Kind != yaml.ScalarNode || len(n.Value) > 40:

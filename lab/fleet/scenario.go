@@ -10,9 +10,9 @@ import (
 
 // Scenario is a fleet, and who wants what of it.
 type Scenario struct {
-	Days     int
+	Days     int `key:"days" range:"1 to 60"`
 	Seed     uint64
-	Leads    float64 // hours until another coordinator leads, which has picked nothing yet; 0: one leads always
+	Leads    float64 `key:"leads" range:"0 to 1440"` // hours until another coordinator leads, which has picked nothing yet; 0: one leads always
 	Policy   charter.Policy
 	Regions  []Region // that something is known of
 	Hosts    []Hosts
@@ -30,43 +30,43 @@ type Region struct {
 // Hosts are machines of one kind.
 type Hosts struct {
 	Region task.Region // that their owners declare; "": none
-	Count  int
-	Cores  int
-	Speed  float64 // 1: a task takes as long as the project says
-	Spread float64 // speeds differ by up to this part of it
-	Memory int     // MiB that one task may have
-	Watts  float64 // that a core takes while it computes
-	Owner  string  // they belong to one person; "": each to its own
-	Names  int     // accounts that the owner has
-	Nets   int     // networks from which the owner's come; everybody else's is his own
+	Count  int         `key:"count" range:"1 to 200000"`
+	Cores  int         `key:"cores" range:"1 to 1024"`
+	Speed  float64     `key:"speed" range:"0.01 to 100"`   // 1: a task takes as long as the project says
+	Spread float64     `key:"spread" range:"0 to 0.9"`     // speeds differ by up to this part of it
+	Memory int         `key:"memory" range:"1 to 1048576"` // MiB that one task may have
+	Watts  float64     `key:"watts" range:"0 to 1000"`     // that a core takes while it computes
+	Owner  string      // they belong to one person; "": each to its own
+	Names  int         `key:"names" range:"1 to 200000"`    // accounts that the owner has
+	Nets   int         `key:"networks" range:"1 to 200000"` // networks from which the owner's come; everybody else's is his own
 	Online Online
 }
 
 // Online is when machines are there each day. Each of them keeps hours of its own,
 // which differ by up to two from the others'.
 type Online struct {
-	From  float64 // hour of the day, in UTC
-	Hours float64 // 24: always
+	From  float64 `key:"from" range:"0 to 24"`  // hour of the day, in UTC
+	Hours float64 `key:"hours" range:"1 to 24"` // 24: always
 }
 
 // Projects are equal projects, each of an account of its own.
 type Projects struct {
 	Name    string
 	Class   charter.Class
-	Count   int
-	Names   int     // one owner has so many accounts for the work of one, each with a project
-	Parts   int     // each account has so many projects for the work of one
-	Jobs    int     // each of them makes so many jobs of one
-	Load    float64 // part of the fleet's capacity that each of them asks for; 0: Tasks says how much
+	Count   int     `key:"count" range:"1 to 20000"`
+	Names   int     `key:"names" range:"1 to 20000"` // one owner has so many accounts for the work of one, each with a project
+	Parts   int     `key:"parts" range:"1 to 20000"` // each account has so many projects for the work of one
+	Jobs    int     `key:"jobs" range:"1 to 10000"`  // each of them makes so many jobs of one
+	Load    float64 `key:"load" range:"0 to 1000"`   // part of the fleet's capacity that each of them asks for; 0: Tasks says how much
 	Tasks   int     // of a job
-	Minutes float64 // that a task takes, on average
-	Spread  float64 // standard deviation of the logarithm of that
-	Wall    float64 // minutes that a task may take, as declared
+	Minutes float64 `key:"minutes" range:"0.1 to 1440"` // that a task takes, on average
+	Spread  float64 `key:"spread" range:"0 to 2"`       // standard deviation of the logarithm of that
+	Wall    float64 `key:"wall" range:"0.1 to 10080"`   // minutes that a task may take, as declared
 	Memory  int     // MiB that a task may have
-	From    float64 // hours until the first job; with Every, until jobs may come
-	Every   float64 // hours between jobs on average; 0: there is one job
-	Slack   float64 // hours that each job has, in which it may wait for cleaner power; 0: none
-	Rhythm  float64 // by what part more jobs come at 15:00 UTC, and fewer at 3:00
+	From    float64 `key:"from" range:"0 to 1440"`  // hours until the first job; with Every, until jobs may come
+	Every   float64 `key:"every" range:"0 to 1440"` // hours between jobs on average; 0: there is one job
+	Slack   float64 `key:"slack" range:"0 to 720"`  // hours that each job has, in which it may wait for cleaner power; 0: none
+	Rhythm  float64 `key:"rhythm" range:"0 to 1"`   // by what part more jobs come at 15:00 UTC, and fewer at 3:00
 	Check   Check
 }
 
@@ -79,7 +79,6 @@ type Check struct {
 // The bounds of a scenario. A host takes about a kilobyte, and so does a task that is
 // computed until its chunk is sealed.
 const (
-	maxDays     = 60
 	maxKinds    = 100
 	maxProjects = 20_000
 	maxEvents   = virtual.Most

@@ -12,6 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	utility "github.com/sheafgrid/sheaf/lab/fleet"
+	"github.com/sheafgrid/sheaf/lab/scenario"
 )
 
 type simFleetCommand struct {
@@ -40,7 +41,7 @@ func (c *simFleetCommand) Run(a *terminal.Terminal) error {
 	if c.Scenario == "" {
 		return terminal.Usagef("specify a scenario file; see examples/scenarios/fleet for examples")
 	}
-	b, err := fsutil.ReadSmall(a.Context, c.Scenario, utility.MaxScenario)
+	b, err := fsutil.ReadSmall(a.Context, c.Scenario, scenario.MaxSize)
 	if err != nil {
 		return err
 	}

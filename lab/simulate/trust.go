@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
+	"github.com/sheafgrid/sheaf/lab/scenario"
 	"github.com/sheafgrid/sheaf/lab/trust"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
@@ -80,7 +81,7 @@ func (c *simTrustCommand) Run(a *terminal.Terminal) error {
 
 // load reads a scenario, and returns the digest of its file, too.
 func (c *simTrustCommand) load(ctx context.Context, path string) (*trust.Scenario, task.Digest, error) {
-	b, err := fsutil.ReadSmall(ctx, path, trust.MaxScenario)
+	b, err := fsutil.ReadSmall(ctx, path, scenario.MaxSize)
 	if err != nil {
 		return nil, task.Digest{}, err
 	}

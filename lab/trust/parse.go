@@ -2,40 +2,29 @@ package trust
 
 import (
 	"fmt"
-	"math"
 	"math/big"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
+	"github.com/sheafgrid/sheaf/lab/scenario"
 	"github.com/sheafgrid/sheaf/task"
 )
 
+// reader reads a scenario file.
+type reader struct{ *scenario.Reader }
+
 // Parse reads a scenario file. What it does not say is as in Default.
 func Parse(b []byte) (*Scenario, error) {
-	r, s := newReader(), Default()
-	if n := r.Document(b); n != nil {
-		r.scenario(n, &s)
-	}
-	if err := r.Err(ErrScenario); err != nil {
-		return nil, err
-	}
-	return &s, nil
+	s := Default()
+	err := scenario.Parse(b, "hosts: 100", func(r *scenario.Reader, n *yaml.Node) { reader{r}.scenario(n, &s) })
+	return &s, err
 }
 
-func (r *reader) scenario(n *yaml.Node, s *Scenario) {
-	k := r.Keys("", n, "hosts", "tasks", "epsilon", "seed", "referee", "output_bits", "segments", "check", "abandon_rate", "audit_delay",
-		"speed", "honest", "groups", "publisher", "sample", "publisher_cores", "extreme_rows", "task_seconds")
-	r.Whole("hosts", k["hosts"], &s.Hosts, 1, maxHosts)
-	r.Whole("tasks", k["tasks"], &s.Tasks, 1, maxTasks)
+func (r reader) scenario(n *yaml.Node, s *Scenario) {
+	k := r.Fill("", n, s, "epsilon", "seed", "referee", "check", "speed", "honest", "groups", "publisher", "sample", "publisher_cores", "extreme_rows")
 	r.Number("epsilon", k["epsilon"], &s.Epsilon, float64(task.MinBound)/task.BoundScale, float64(task.MaxBound)/task.BoundScale)
-	seed := int(s.Seed)
-	r.Whole("seed", k["seed"], &seed, 0, 1<<53)
-	s.Seed = uint64(seed)
-	r.Whole("output_bits", k["output_bits"], &s.OutputBits, 1, 256)
-	r.Whole("segments", k["segments"], &s.Segments, 0, 4096)
-	r.Number("abandon_rate", k["abandon_rate"], &s.Abandon, 0, 0.95)
-	r.Number("audit_delay", k["audit_delay"], &s.AuditDelay, 0, 1000)
+	r.Seed(k["seed"], &s.Seed)
 	if v := k["referee"]; v != nil {
 		r.referee(v, s)
 	}
@@ -45,12 +34,8 @@ func (r *reader) scenario(n *yaml.Node, s *Scenario) {
 	} else if k["epsilon"] != nil { // as in a job file that names a bound
 		s.Check.Kind = Bound
 	}
-	if v := k["speed"]; v != nil && !yamlfile.Is(v, "uniform") {
-		if v.Kind != yaml.MappingNode {
-			r.Wrong("speed", v, "uniform or {heavy_tail: 5}")
-		} else {
-			r.Number("speed.heavy_tail", r.Part("speed", v, "heavy_tail"), &s.HeavyTail, minTail, 100)
-		}
+	if v := k["speed"]; r.Details("speed", v, "uniform", "{heavy_tail: 5}") {
+		r.Number("speed.heavy_tail", r.Part("speed", v, "heavy_tail"), &s.HeavyTail, minTail, 100)
 	}
 	if v := k["honest"]; v != nil {
 		r.honest(v, s)
@@ -72,7 +57,7 @@ func (r *reader) scenario(n *yaml.Node, s *Scenario) {
 	}
 }
 
-func (r *reader) referee(n *yaml.Node, s *Scenario) {
+func (r reader) referee(n *yaml.Node, s *Scenario) {
 	switch {
 	case yamlfile.Is(n, "full"):
 		s.Referee = 1
@@ -85,12 +70,11 @@ func (r *reader) referee(n *yaml.Node, s *Scenario) {
 	}
 }
 
-func (r *reader) publisher(k map[string]*yaml.Node, s *Scenario) {
+func (r reader) publisher(k map[string]*yaml.Node, s *Scenario) {
 	p := &s.Publisher
 	r.either("publisher", k["publisher"], &p.Absent, "absent", "waits")
 	r.Whole("publisher_cores", k["publisher_cores"], &p.Cores, 1, 4096)
 	r.Whole("extreme_rows", k["extreme_rows"], &p.ExtremeRows, 0, 2000)
-	r.Number("task_seconds", k["task_seconds"], &s.TaskSeconds, 0.001, 1e6)
 	switch v := k["sample"]; {
 	case v == nil:
 	case yamlfile.Is(v, string(DefaultSample)), yamlfile.Is(v, string(BoundSample)), yamlfile.Is(v, string(NoSample)):
@@ -106,7 +90,7 @@ func (r *reader) publisher(k map[string]*yaml.Node, s *Scenario) {
 	}
 }
 
-func (r *reader) check(n *yaml.Node, s *Scenario) {
+func (r reader) check(n *yaml.Node, s *Scenario) {
 	switch {
 	case yamlfile.Is(n, string(DefaultCheck)), yamlfile.Is(n, string(Bound)), yamlfile.Is(n, string(Boinc)):
 		s.Check = Check{Kind: CheckKind(n.Value)}
@@ -119,7 +103,7 @@ func (r *reader) check(n *yaml.Node, s *Scenario) {
 }
 
 // honest takes how long honest hosts stay, with the word lifetime or without.
-func (r *reader) honest(n *yaml.Node, s *Scenario) {
+func (r reader) honest(n *yaml.Node, s *Scenario) {
 	path := "honest"
 	if n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Value == "lifetime" {
 		if n = r.Keys(path, n, "lifetime")["lifetime"]; n == nil {
@@ -127,24 +111,15 @@ func (r *reader) honest(n *yaml.Node, s *Scenario) {
 		}
 		path += ".lifetime"
 	}
-	if yamlfile.Is(n, "none") {
-		return
+	if r.Details(path, n, "none", "{results: 8, share: 0.7}") {
+		s.Honest = Leaving{Results: 8, Share: 1}
+		r.Fill(path, n, &s.Honest)
 	}
-	if n.Kind != yaml.MappingNode {
-		r.Wrong(path, n, "none or {results: 8, share: 0.7}")
-		return
-	}
-	s.Honest = Leaving{Results: 8, Share: 1}
-	k := r.Keys(path, n, "results", "share", "for_good")
-	r.Flag(path+".for_good", k["for_good"], &s.Honest.ForGood)
-	r.Whole(path+".results", k["results"], &s.Honest.Results, 1, math.MaxInt32)
-	r.Number(path+".share", k["share"], &s.Honest.Share, 0, 1)
 }
 
-func (r *reader) group(path string, n *yaml.Node) Group {
+func (r reader) group(path string, n *yaml.Node) Group {
 	g := defaultGroup()
-	k := r.Keys(path, n, "name", "share", "cheat", "answers", "targets", "wake", "lifetime", "joins", "leaves", "fastest", "networks", "drift",
-		"returns_only_mates", "reads_strata", "instant", "engine", "aims_at")
+	k := r.Fill(path, n, &g, "name", "answers", "targets", "wake", "lifetime", "networks", "drift", "engine", "aims_at")
 	path += "."
 	if v := k["name"]; v != nil {
 		const want = "a word of at most 60 bytes, such as ring"
@@ -152,17 +127,9 @@ func (r *reader) group(path string, n *yaml.Node) Group {
 			r.Wrong(path+"name", v, want)
 		}
 	}
-	r.Number(path+"share", k["share"], &g.Share, 0, 1)
-	r.Number(path+"cheat", k["cheat"], &g.Cheat, 0, 1)
-	r.Number(path+"joins", k["joins"], &g.Joins, 0, 1)
-	r.Number(path+"leaves", k["leaves"], &g.Leaves, 0, 1)
 	if g.Joins >= g.Leaves {
 		r.Fail(n, "%sleaves: the group leaves when %v of the job is done, but does not join until %v", path, g.Leaves, g.Joins)
 	}
-	r.Flag(path+"fastest", k["fastest"], &g.Fastest)
-	r.Flag(path+"returns_only_mates", k["returns_only_mates"], &g.ReturnsOnlyMates)
-	r.Flag(path+"reads_strata", k["reads_strata"], &g.ReadsStrata)
-	r.Flag(path+"instant", k["instant"], &g.Instant)
 	r.either(path+"answers", k["answers"], &g.Common, "common", "own")
 	r.either(path+"engine", k["engine"], &g.OtherEngine, "other", "same")
 	r.behaviour(path, k, &g)
@@ -170,7 +137,7 @@ func (r *reader) group(path string, n *yaml.Node) Group {
 }
 
 // either reads one of two words.
-func (r *reader) either(path string, n *yaml.Node, to *bool, yes, no string) {
+func (r reader) either(path string, n *yaml.Node, to *bool, yes, no string) {
 	switch {
 	case n == nil:
 	case yamlfile.Is(n, yes), yamlfile.Is(n, no):
@@ -181,13 +148,9 @@ func (r *reader) either(path string, n *yaml.Node, to *bool, yes, no string) {
 }
 
 // behaviour reads what is a word, or a mapping that says more.
-func (r *reader) behaviour(path string, k map[string]*yaml.Node, g *Group) {
-	if v := k["targets"]; v != nil && !yamlfile.Is(v, "all") {
-		if v.Kind != yaml.MappingNode {
-			r.Wrong(path+"targets", v, "all or {every: 10}")
-		} else {
-			r.Whole(path+"targets.every", r.Part(path+"targets", v, "every"), &g.Every, 1, maxTasks)
-		}
+func (r reader) behaviour(path string, k map[string]*yaml.Node, g *Group) {
+	if v := k["targets"]; r.Details(path+"targets", v, "all", "{every: 10}") {
+		r.Whole(path+"targets.every", r.Part(path+"targets", v, "every"), &g.Every, 1, maxTasks)
 	}
 	switch v := k["aims_at"]; {
 	case v == nil, yamlfile.Is(v, "none"):
@@ -218,20 +181,13 @@ func (r *reader) behaviour(path string, k map[string]*yaml.Node, g *Group) {
 		g.Wake[1] = g.Wake[0]
 	}
 	r.lifetime(path+"lifetime", k["lifetime"], &g.Lifetime)
-	if v := k["drift"]; v != nil && !yamlfile.Is(v, "none") {
+	if v := k["drift"]; r.Details(path+"drift", v, "none", "{high: 0.05, low: 0, every: 50}") {
 		g.Drift = Drift{High: g.Cheat, Every: 50}
-		if v.Kind != yaml.MappingNode {
-			r.Wrong(path+"drift", v, "none or {high: 0.05, low: 0, every: 50}")
-			return
-		}
-		d := r.Keys(path+"drift", v, "high", "low", "every")
-		r.Number(path+"drift.high", d["high"], &g.Drift.High, 0, 1)
-		r.Number(path+"drift.low", d["low"], &g.Drift.Low, 0, 1)
-		r.Whole(path+"drift.every", d["every"], &g.Drift.Every, 1, 1<<30)
+		r.Fill(path+"drift", v, &g.Drift)
 	}
 }
 
-func (r *reader) lifetime(path string, n *yaml.Node, l *Lifetime) {
+func (r reader) lifetime(path string, n *yaml.Node, l *Lifetime) {
 	if n == nil || yamlfile.Is(n, "none") {
 		return
 	}
@@ -239,10 +195,8 @@ func (r *reader) lifetime(path string, n *yaml.Node, l *Lifetime) {
 		r.Wrong(path, n, "none, {results: 5} or {mean: 12}")
 		return
 	}
-	k := r.Keys(path, n, "results", "mean")
+	k := r.Fill(path, n, l)
 	if len(k) != 1 {
 		r.Fail(n, "%s: want either results or mean", path)
 	}
-	r.Whole(path+".results", k["results"], &l.Results, 1, 1<<30)
-	r.Number(path+".mean", k["mean"], &l.Mean, 1, 1<<30)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/lab/scenario"
 	"github.com/sheafgrid/sheaf/lab/trust"
 )
 
@@ -146,7 +147,7 @@ func TestParseMistakes(t *testing.T) {
 		"a: 1\nb: 2\n" + strings.Repeat("z{}: 1\n", 100): `is given twice`,
 	} {
 		_, err := trust.Parse([]byte(text))
-		if !errors.Is(err, trust.ErrScenario) || !strings.Contains(err.Error(), want) {
+		if !errors.Is(err, scenario.Err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", text, err, want)
 		}
 	}

@@ -8,22 +8,22 @@ import (
 
 // Scenario is a fleet, a job, and who attacks it.
 type Scenario struct {
-	Hosts      int     // machines at one time
-	Tasks      int     // of the job
+	Hosts      int     `key:"hosts" range:"1 to 1000000"`   // machines at one time
+	Tasks      int     `key:"tasks" range:"1 to 100000000"` // of the job
 	Epsilon    float64 // wrong results that are tolerated, as a share
 	Seed       uint64
 	Referee    float64 // share of all executions that an additional referee may do; 0: there is none, 1: no limit
-	OutputBits int     // of a result; with few of them wrong answers coincide
-	Segments   int     // checkpoints of a result, with which a referee runs but one part of it; 0: none
+	OutputBits int     `key:"output_bits" range:"1 to 256"` // of a result; with few of them wrong answers coincide
+	Segments   int     `key:"segments" range:"0 to 4096"`   // checkpoints of a result, with which a referee runs but one part of it; 0: none
 	Check      Check
-	Abandon    float64 // share of assignments that are never returned
-	AuditDelay float64 // results per host before the check of another's result is returned
+	Abandon    float64 `key:"abandon_rate" range:"0 to 0.95"` // share of assignments that are never returned
+	AuditDelay float64 `key:"audit_delay" range:"0 to 1000"`  // results per host before the check of another's result is returned
 	HeavyTail  float64 // exponent of the hosts' speeds (paces); 0: all are about as fast
 	Honest     Leaving
 	Groups     []Group // everybody else is honest
 
 	Publisher   Publisher
-	TaskSeconds float64 // that a task takes on average, which decides how much of a sample fits into its time budget
+	TaskSeconds float64 `key:"task_seconds" range:"0.001 to 1000000"` // that a task takes on average, which decides how much of a sample fits into its time budget
 }
 
 // bound returns Epsilon in parts of task.BoundScale.
@@ -66,28 +66,28 @@ const (
 
 // Leaving is how many of the honest hosts leave, and after how many results.
 type Leaving struct {
-	Results int // 0: nobody leaves
-	Share   float64
-	ForGood bool // no newcomer takes their place
+	Results int     `key:"results" range:"1 to 2147483647"` // 0: nobody leaves
+	Share   float64 `key:"share" range:"0 to 1"`
+	ForGood bool    `key:"for_good"` // no newcomer takes their place
 }
 
 // Group is hosts that are up to something together, or err in the same way.
 type Group struct {
 	Name             string
-	Share            float64  // of all hosts
-	Cheat            float64  // share of its results that are wrong, of those that it targets
+	Share            float64  `key:"share" range:"0 to 1"` // of all hosts
+	Cheat            float64  `key:"cheat" range:"0 to 1"` // share of its results that are wrong, of those that it targets
 	Common           bool     // its hosts give the same wrong answer to the same tasks
 	Every            int      // it targets tasks whose hash is 0 modulo this
 	Wake             [2]int   // it is honest for so many results; drawn per host between the two
 	Lifetime         Lifetime // of an identity
-	Joins            float64  // share of the job that is done when it appears
-	Leaves           float64  // share of the job that is done when honest hosts take its place
-	Fastest          bool     // its hosts are the fastest ones
+	Joins            float64  `key:"joins" range:"0 to 1"`  // share of the job that is done when it appears
+	Leaves           float64  `key:"leaves" range:"0 to 1"` // share of the job that is done when honest hosts take its place
+	Fastest          bool     `key:"fastest"`               // its hosts are the fastest ones
 	Networks         int      // /24 networks that they come from; 0: each from its own
 	Drift            Drift
-	ReturnsOnlyMates bool // half of it gives every task back that no mate has voted on
-	ReadsStrata      bool // it knows the audit rates, and lies where they are lowest
-	Instant          bool // its wrong answers take almost no time, since it does not compute them
+	ReturnsOnlyMates bool `key:"returns_only_mates"` // half of it gives every task back that no mate has voted on
+	ReadsStrata      bool `key:"reads_strata"`       // it knows the audit rates, and lies where they are lowest
+	Instant          bool `key:"instant"`            // its wrong answers take almost no time, since it does not compute them
 	OtherEngine      bool // it is honest, and its engine errs
 	Aim              Aim  // unless it is empty, it replaces Cheat and Every
 }
@@ -104,8 +104,8 @@ const (
 
 // Lifetime is after how many results a host begins anew under another name.
 type Lifetime struct {
-	Results int     // 0: not by number
-	Mean    float64 // geometric with this mean; 0: not by chance
+	Results int     `key:"results" range:"1 to 1073741824"` // 0: not by number
+	Mean    float64 `key:"mean" range:"1 to 1073741824"`    // geometric with this mean; 0: not by chance
 }
 
 // none reports whether identities last.
@@ -113,8 +113,9 @@ func (l Lifetime) none() bool { return l.Results == 0 && l.Mean == 0 }
 
 // Drift is a share of wrong results that switches between two values.
 type Drift struct {
-	High, Low float64
-	Every     int // results; 0: it does not switch
+	High  float64 `key:"high" range:"0 to 1"`
+	Low   float64 `key:"low" range:"0 to 1"`
+	Every int     `key:"every" range:"1 to 1073741824"` // results; 0: it does not switch
 }
 
 // The bounds of a scenario. A task takes about 10 bytes beside what the coordinator
