@@ -57,6 +57,12 @@ type reply struct {
 
 // decode reads the payload of a reply's frame, into the lists of the previous reply.
 func (r *reply) decode(payload []byte) error {
+	// Decoding leaves a field as it was if the payload omits it.
+	var empty reply
+	empty.Exchange.Acks = r.Exchange.Acks[:0]
+	empty.Exchange.Attempts = r.Exchange.Attempts[:0]
+	empty.Exchange.Levels = r.Exchange.Levels[:0]
+	*r = empty
 	if err := wire.UnmarshalLax(payload, r, wire.Reused); err != nil {
 		return fmt.Errorf("%w: %w", errReply, err)
 	}
