@@ -116,7 +116,9 @@ func (c *benchClusterCommand) Run(a *terminal.Terminal) error {
 		return err
 	}
 	defer done()
-	b.projects, b.regions, b.Tasks = c.Projects, c.Regions, tasksOf(c.Projects, c.OutputSize, c.lasts())
+	b.projects = c.Projects
+	b.regions = c.Regions
+	b.Tasks = tasksOf(c.Projects, c.OutputSize, c.lasts())
 	b.outputSize, b.uploadToLeader, b.private = int(c.OutputSize), c.UploadTo == "leader", c.Private
 	b.Binary = cmp.Or(c.Program, b.Binary)
 	b.Say("Checking this machine for CPU stalls for %s", quantity.DurationText(stopsFor))

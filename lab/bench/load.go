@@ -8,9 +8,7 @@ import (
 	crand "crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net/http"
 	"runtime"
 	"strconv"
 	"strings"
@@ -137,26 +135,13 @@ func (b *LoadedCluster) Enrol(ctx context.Context) error {
 	return b.Load.Enrol(ctx)
 }
 
-// read reads a whole answer of a coordinator.
-func (b *LoadedCluster) read(url string) ([]byte, error) {
-	res, err := b.HTTP.Get(url)
-	if err != nil {
-		return nil, err
-	}
-	defer res.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(res.Body, loadgen.MaxOutputSize))
-	if err == nil && res.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s: %s", url, res.Status, bytes.TrimSpace(body))
-	}
-	return body, err
-}
-
 // fetch reads from whichever coordinator answers: a busy machine can make them choose a new
 // leader, which takes seconds.
 func (b *LoadedCluster) fetch(ctx context.Context, path string) (body []byte, err error) {
 	if waited := b.WaitFor(ctx, 20*time.Second, "an answer", func() bool {
 		for _, p := range b.Coordinators {
-			if body, err = b.read(p.URL + path); err == nil {
+			body, err = b.Get(p.URL + path)
+			if err == nil {
 				return true
 			}
 		}
@@ -170,7 +155,7 @@ func (b *LoadedCluster) fetch(ctx context.Context, path string) (body []byte, er
 // validated is how many tasks have an accepted result. A coordinator tells that to
 // callers on its own machine.
 func (b *LoadedCluster) validated(url string) (uint64, error) {
-	body, err := b.read(url + "/metrics")
+	body, err := b.Get(url + "/metrics")
 	if err != nil {
 		return 0, err
 	}

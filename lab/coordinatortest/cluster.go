@@ -94,6 +94,15 @@ func New(tb testing.TB, n int) *Cluster {
 	return NewOn(tb, n, nil)
 }
 
+// populate gives a new cluster its n nodes.
+func populate(c *Cluster, n int) *Cluster {
+	c.TB.Helper()
+	for range n {
+		c.Add("")
+	}
+	return c
+}
+
 // NewAt is New for a cluster that stays at an older version, as it does until its last node is upgraded.
 func NewAt(tb testing.TB, n int, version uint16) *Cluster {
 	tb.Helper()
@@ -117,41 +126,25 @@ func (c *Cluster) Upgrade() {
 // NewOn is New on a network.
 func NewOn(tb testing.TB, n int, network *Network) *Cluster {
 	tb.Helper()
-	c := &Cluster{TB: tb, Net: network}
-	for range n {
-		c.Add("")
-	}
-	return c
+	return populate(&Cluster{TB: tb, Net: network}, n)
 }
 
 // NewInBucket is New for a cluster that keeps all its blobs in a bucket.
 func NewInBucket(tb testing.TB, n int, bucket *coordinator.Bucket) *Cluster {
 	tb.Helper()
-	c := &Cluster{TB: tb, bucket: bucket}
-	for range n {
-		c.Add("")
-	}
-	return c
+	return populate(&Cluster{TB: tb, bucket: bucket}, n)
 }
 
 // NewOf is New for a cluster whose nodes' parts are changed before each start.
 func NewOf(tb testing.TB, n int, change func(*coordinator.Parts)) *Cluster {
 	tb.Helper()
-	c := &Cluster{TB: tb, change: change}
-	for range n {
-		c.Add("")
-	}
-	return c
+	return populate(&Cluster{TB: tb, change: change}, n)
 }
 
 // NewBehindProxy is NewOf for nodes that advertise HTTPS addresses.
 func NewBehindProxy(tb testing.TB, n int, change func(*coordinator.Parts)) *Cluster {
 	tb.Helper()
-	c := &Cluster{TB: tb, change: change, scheme: "https"}
-	for range n {
-		c.Add("")
-	}
-	return c
+	return populate(&Cluster{TB: tb, change: change, scheme: "https"}, n)
 }
 
 // Newest is the node that was added last, by this goroutine or another.

@@ -13,11 +13,7 @@ import (
 // The name must be lower case, and at most 14 bytes long.
 func NewNamed(tb testing.TB, name string, n int) *Cluster {
 	tb.Helper()
-	c := &Cluster{TB: tb, domain: "." + name}
-	for range n {
-		c.Add("")
-	}
-	return c
+	return populate(&Cluster{TB: tb, domain: "." + name}, n)
 }
 
 // ID returns the cluster's ID. All clusters without a name have the same one.

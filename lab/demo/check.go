@@ -113,7 +113,7 @@ func (d *demo) reports(job protocol.JobView) error {
 // the truth.
 func (d *demo) recompute(ctx context.Context, job protocol.JobView) error {
 	d.screen.event("Recomputing all %d tasks locally to verify the results", job.Levels[0].Tasks)
-	wrong, err := d.Cluster.Recompute(ctx, filepath.Join(d.Dir, "examples", "digits"), job, nil)
+	wrong, err := d.Cluster.Recompute(ctx, filepath.Join(d.Dir, "examples", "digits"), job)
 	d.result.WrongAccepted = len(wrong)
 	for _, i := range wrong {
 		d.problem("the accepted result of task %d is wrong", i)

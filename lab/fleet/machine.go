@@ -120,7 +120,6 @@ func (w *World) enrol(kind int32, h *Hosts, account task.Key, network uint32) er
 	for range h.Cores {
 		w.cores = append(w.cores, core{machine: int32(len(w.machines))})
 	}
-	w.byHost = append(w.byHost, int32(len(w.machines)))
 	w.machines = append(w.machines, m)
 	return nil
 }

@@ -235,7 +235,7 @@ func (w *World) given(a *assignment) {
 	p.waiting--
 	p.ranOut = p.ranOut || p.waiting == 0
 	if j.given.size == 1 {
-		w.waits[p.kind].start = append(w.waits[p.kind].start, w.now-j.asked)
+		w.starts[p.kind] = max(w.starts[p.kind], w.now-j.asked)
 	}
 }
 
@@ -276,7 +276,6 @@ func (w *World) returned(m *machine, a *assignment) {
 		p.first = w.now
 	}
 	if j.done.full() {
-		w.waits[p.kind].end = append(w.waits[p.kind].end, w.now-j.asked)
 		w.green.ended(j, w.now)
 	}
 }

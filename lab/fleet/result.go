@@ -25,7 +25,6 @@ type Result struct {
 	Cores    int          `json:"cores"`
 	Days     int          `json:"days"`
 	Seed     uint64       `json:"seed"`
-	Seconds  float64      `json:"seconds"` // that the harness took; whoever runs it fills it in
 
 	places []drawn // in the order of Scenario.Regions
 }
@@ -73,27 +72,7 @@ type ProjectSum struct {
 	Name  string  `json:"name"`
 	Used  float64 `json:"used"`  // part of what everybody got
 	First float64 `json:"first"` // longest time to the first result, in lengths of tasks; 0: there was none
-	Start Wait    `json:"start"` // of jobs, until somebody computes for them
-	End   Wait    `json:"end"`   // of jobs that ended, until all their tasks had a result
-}
-
-// Wait is how long jobs waited, in hours.
-type Wait struct {
-	Jobs int     `json:"jobs"`
-	P50  float64 `json:"p50"`
-	P90  float64 `json:"p90"`
-}
-
-// waits are those of projects of one kind.
-type waits struct{ start, end []task.Millis }
-
-func newWait(of []task.Millis) Wait {
-	if len(of) == 0 {
-		return Wait{}
-	}
-	slices.Sort(of)
-	at := func(part int) float64 { return round(float64(of[(len(of)-1)*part/100]) / float64(hour)) }
-	return Wait{len(of), at(50), at(90)}
+	Start float64 `json:"start"` // longest time until a job's first task was handed out, in hours
 }
 
 // Share is what the meter knows of a class and a day.
@@ -244,7 +223,9 @@ func (w *World) sumProjects() {
 	}
 	for i := range r.Projects {
 		p := &r.Projects[i]
-		p.Used, p.First, p.Start, p.End = exact(p.Used), round(p.First), newWait(w.waits[i].start), newWait(w.waits[i].end)
+		p.Used = exact(p.Used)
+		p.First = round(p.First)
+		p.Start = round(float64(w.starts[i]) / float64(hour))
 	}
 }
 

@@ -37,13 +37,12 @@ type World struct {
 	overlay         *schedule.Overlay
 	operator        account
 	machines        []machine
-	byHost          []int32 // machines, by task.HostID
 	cores           []core
 	projects        []project
 	jobs            []job // by task.JobNumber
 	meter           meter
 	green           green
-	waits           []waits // by kind of projects
+	starts          []task.Millis // by kind of projects: the longest wait for a job's first assignment
 	result          Result
 	changed         bool // since the leader looked at the state
 	ticked          task.Millis
@@ -64,7 +63,7 @@ type World struct {
 // New makes a world; nothing happens yet.
 func New(s *Scenario) (*World, error) {
 	w := &World{
-		scenario: s, random: rand.New(rand.NewPCG(s.Seed, 0x5eaf)), overlay: schedule.NewOverlay(), meter: newMeter(s), byHost: make([]int32, 1), waits: make([]waits, len(s.Projects)),
+		scenario: s, random: rand.New(rand.NewPCG(s.Seed, 0x5eaf)), overlay: schedule.NewOverlay(), meter: newMeter(s), starts: make([]task.Millis, len(s.Projects)),
 	}
 	var err error
 	if w.cluster, err = virtual.New(func() task.Millis { return began + w.now }); err != nil {

@@ -24,6 +24,9 @@ import (
 // ErrInternal is wrapped by the error for a response with status 500, which no fault of the environment should cause.
 var ErrInternal = errors.New("500 Internal Server Error")
 
+// maxBody bounds a response. The largest are outputs, and heap profiles, which list every allocation site ever sampled.
+const maxBody = 1 << 30
+
 // Get returns the body of a response with status 200.
 func (f *Cluster) Get(url string) ([]byte, error) { return readBody(f.HTTP.Get(url)) }
 
@@ -37,7 +40,7 @@ func readBody(res *http.Response, err error) ([]byte, error) {
 		return nil, err
 	}
 	defer res.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(res.Body, protocol.MaxReply))
+	body, err := io.ReadAll(io.LimitReader(res.Body, maxBody))
 	switch {
 	case res.StatusCode == http.StatusInternalServerError:
 		return nil, fmt.Errorf("%s: %w: %.300s", res.Request.URL, ErrInternal, bytes.TrimSpace(body))
@@ -56,15 +59,11 @@ func (f *Cluster) getSigned(url, path string, signed http.Header, into any) erro
 		return err
 	}
 	maps.Copy(req.Header, signed)
-	res, err := f.HTTP.Do(req)
+	body, err := readBody(f.HTTP.Do(req))
 	if err != nil {
 		return err
 	}
-	defer res.Body.Close()
-	if res.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s%s: %s", url, path, res.Status)
-	}
-	return json.NewDecoder(res.Body).Decode(into)
+	return json.Unmarshal(body, into)
 }
 
 func (f *Cluster) View(url string) (v protocol.ClusterView, err error) {
@@ -152,7 +151,12 @@ func (f *Cluster) SameState(ctx context.Context) (equal bool, digest task.Digest
 // last line of what it printed.
 func (f *Cluster) Command(ctx context.Context, args ...string) (last []byte, err error) {
 	var out, errs bytes.Buffer
-	cmd := f.prepare(ctx, &out, &errs, args)
+	cmd := exec.CommandContext(ctx, f.Binary, args...)
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
+	cmd.Dir = f.Dir
+	// What a person's commands remember is not for clusters that are gone in a minute.
+	cmd.Env = append(os.Environ(), "XDG_DATA_HOME="+filepath.Join(f.Dir, "home"), "XDG_CACHE_HOME="+filepath.Join(f.Dir, "cache"))
 	err = cmd.Run()
 	for s := bufio.NewScanner(&out); s.Scan(); {
 		if len(s.Bytes()) > 0 {
@@ -163,14 +167,6 @@ func (f *Cluster) Command(ctx context.Context, args ...string) (last []byte, err
 		err = fmt.Errorf("sheaf %s: %w: %s%s", strings.Join(args, " "), err, last, bytes.TrimSpace(errs.Bytes()))
 	}
 	return last, err
-}
-
-func (f *Cluster) prepare(ctx context.Context, stdout, stderr io.Writer, args []string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, f.Binary, args...)
-	cmd.Stdout, cmd.Stderr, cmd.Dir = stdout, stderr, f.Dir
-	// What a person's commands remember is not for clusters that are gone in a minute.
-	cmd.Env = append(os.Environ(), "XDG_DATA_HOME="+filepath.Join(f.Dir, "home"), "XDG_CACHE_HOME="+filepath.Join(f.Dir, "cache"))
-	return cmd
 }
 
 // UntilCaughtUp waits until a coordinator has applied what the leader had at one time

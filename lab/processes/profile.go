@@ -2,33 +2,20 @@ package processes
 
 import (
 	"fmt"
-	"io"
 	"math"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 )
 
-// A heap profile lists every allocation site that was ever sampled, so it grows to many megabytes in a long run.
-const (
-	maxProfile     = 1 << 30
-	profileTimeout = 30 * time.Second
-)
+// profileTimeout is enough for a heap profile of many megabytes.
+const profileTimeout = 30 * time.Second
 
 // Profile returns a profile of a coordinator in a Profiled cluster. The name may have a query: "goroutine?debug=1".
 func (f *Cluster) Profile(p *Process, name string) ([]byte, error) {
 	client := *f.HTTP
 	client.Timeout = profileTimeout
-	res, err := client.Get("http://" + p.Debug + "/debug/pprof/" + name)
-	if err != nil {
-		return nil, err
-	}
-	defer res.Body.Close()
-	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s: %s", res.Request.URL, res.Status)
-	}
-	return io.ReadAll(io.LimitReader(res.Body, maxProfile))
+	return readBody(client.Get("http://" + p.Debug + "/debug/pprof/" + name))
 }
 
 // HeapProfile is a Go heap profile in its text format.

@@ -20,9 +20,8 @@ import (
 )
 
 // Recompute runs every task of a job's level 0 on this machine, in the volunteers'
-// sandbox, and returns the numbers of those whose accepted result is another. It tells
-// progress, where that is not nil, how many are done.
-func (f *Cluster) Recompute(ctx context.Context, jobFile string, job protocol.JobView, progress func(done int)) (wrong []uint64, err error) {
+// sandbox, and returns the numbers of those whose accepted result is another.
+func (f *Cluster) Recompute(ctx context.Context, jobFile string, job protocol.JobView) (wrong []uint64, err error) {
 	file, err := publisher.Load(jobFile)
 	if err != nil {
 		return nil, err
@@ -41,7 +40,6 @@ func (f *Cluster) Recompute(ctx context.Context, jobFile string, job protocol.Jo
 	}
 	runner := sandbox.Runner{Command: command, Eager: true, Native: container.Runtime{}, Code: sandbox.NewCodeCache(filepath.Join(f.Dir, "code"), 256<<20)}
 	var mu sync.Mutex
-	done := 0
 	for from, last := uint64(0), false; !last; {
 		var page protocol.ResultPage
 		if err := f.Any(protocol.ResultsPath(job.Job, 0, from, protocol.MaxPage), &page); err != nil {
@@ -63,9 +61,6 @@ func (f *Cluster) Recompute(ctx context.Context, jobFile string, job protocol.Jo
 				defer mu.Unlock()
 				if o.Exit != r.Exit || o.Outputs.Digest() != r.Output || o.Work != r.Work {
 					wrong = append(wrong, r.Index)
-				}
-				if done++; progress != nil {
-					progress(done)
 				}
 				return nil
 			})

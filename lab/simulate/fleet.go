@@ -2,12 +2,9 @@ package simulate
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strconv"
-	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -16,7 +13,7 @@ import (
 )
 
 type simFleetCommand struct {
-	Scenario string `arg:"" optional:"" help:"Scenario file describing the fleet and the projects that compete for it." type:"path"`
+	Scenario string `arg:"" help:"Scenario file describing the fleet and the projects that compete for it. See examples/scenarios/fleet." type:"path"`
 }
 
 // Help is printed below the flags.
@@ -31,16 +28,13 @@ with this in crowded.yaml:
       - {name: giant, load: 100}
       - {name: newcomer, class: newcomer, count: 10, tasks: 100, every: 6}
 
-Simulates volunteers' machines running projects' jobs in virtual time. It uses the coordinator's real scheduling and accounting code, and measures the outcome independently. Each figure is printed with its limit; the exit code is 1 if a limit is missed. The same scenario and seed give the same figures, apart from the run time.
+Simulates volunteers' machines running projects' jobs in virtual time. It uses the coordinator's real scheduling and accounting code, and measures the outcome independently. Each figure is printed with its limit; the exit code is 1 if a limit is missed. The same scenario and seed give the same figures.
 
 docs/build/laboratory.md describes the scenario format and the figures.`
 }
 
 // Run runs one scenario.
 func (c *simFleetCommand) Run(a *terminal.Terminal) error {
-	if c.Scenario == "" {
-		return terminal.Usagef("specify a scenario file; see examples/scenarios/fleet for examples")
-	}
 	b, err := fsutil.ReadSmall(a.Context, c.Scenario, scenario.MaxSize)
 	if err != nil {
 		return err
@@ -49,43 +43,21 @@ func (c *simFleetCommand) Run(a *terminal.Terminal) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", filepath.Base(c.Scenario), err)
 	}
-	r, err := simulateFleet(a, s)
+	progress, end := showProgress(a)
+	r, err := utility.Run(a.Context, s, progress)
+	end()
 	if err != nil {
 		return err
 	}
-	if a.JSON {
-		a.Print(struct {
-			OK bool `json:"ok"` // the scenario was run, whatever came of it
-			*utility.Result
-		}{true, r})
-	} else {
-		reportFleet(a, r)
-	}
+	a.Print(struct {
+		OK bool `json:"ok"` // the scenario was run, whatever came of it
+		*utility.Result
+	}{true, r})
+	reportFleet(a, r)
 	if !r.Passed {
 		return terminal.Told(terminal.ExitFailed)
 	}
 	return nil
-}
-
-// simulateFleet runs a scenario to its end.
-func simulateFleet(a *terminal.Terminal, s *utility.Scenario) (*utility.Result, error) {
-	progress, end := a.Progress()
-	defer end()
-	began, last := time.Now(), time.Time{}
-	r, err := utility.Run(a.Context, s, func(done, all uint64) {
-		if now := time.Now(); now.Sub(last) > 200*time.Millisecond {
-			last = now
-			progress(done, all)
-		}
-	})
-	if errors.Is(err, context.Canceled) {
-		return nil, context.Cause(a.Context)
-	}
-	if err != nil {
-		return nil, err
-	}
-	r.Seconds = terminal.Round(time.Since(began).Seconds(), 2)
-	return r, nil
 }
 
 // figureTexts say what the figures are.
@@ -108,7 +80,6 @@ var figureTexts = map[string]string{
 
 // reportFleet prints what became of a scenario for people.
 func reportFleet(a *terminal.Terminal, r *utility.Result) {
-	percent := func(v float64) string { return strconv.FormatFloat(100*v, 'f', 2, 64) + " %" }
 	var rows [][]string
 	for _, f := range r.Figures {
 		show := percent
@@ -151,5 +122,5 @@ func reportFleet(a *terminal.Terminal, r *utility.Result) {
 	if r.Energy > 0 {
 		a.Say("Used %.0f kWh in total, and emitted %.2f g of CO2e per task.", r.Energy, r.Carbon)
 	}
-	a.Say("%d results. The simulation took %.1f s.", r.Computed, r.Seconds)
+	a.Say("%d results.", r.Computed)
 }

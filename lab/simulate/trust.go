@@ -3,7 +3,6 @@ package simulate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -26,8 +25,8 @@ type Command struct {
 type simTrustCommand struct {
 	Scenario string `arg:"" optional:"" help:"Scenario file describing the fleet, the job and the attackers." type:"path"`
 	Table    string `help:"Run every scenario (*.yaml, *.yml) in this directory and print a table. Finished runs are cached there in results.jsonl." type:"path" placeholder:"DIR"`
-	Seeds    int    `help:"With --table: number of runs per scenario, using consecutive seeds starting from the scenario's seed." default:"3"`
-	Parallel int    `help:"With --table: number of parallel runs. Allow one CPU per run." default:"2"`
+	Seeds    int    `help:"With --table: number of runs per scenario, using consecutive seeds starting from the scenario's seed." default:"3" range:"1 to 10000" unit:"runs"`
+	Parallel int    `help:"With --table: number of parallel runs. Allow one CPU per run." default:"2" range:"1 to 256" unit:"runs"`
 	Check    string `help:"Override the scenario's checking method: default, bound, boinc, or the number of hosts that compute each task." placeholder:"HOW"`
 }
 
@@ -53,31 +52,40 @@ func (c *simTrustCommand) Run(a *terminal.Terminal) error {
 		return terminal.Usagef("specify either a scenario file, or --table with a directory of scenarios")
 	}
 	if c.Table != "" {
-		if err := errors.Join(terminal.InRange("--seeds", int64(c.Seeds), 1, 10_000, "runs"), terminal.InRange("--parallel", int64(c.Parallel), 1, 256, "runs")); err != nil {
-			return err
-		}
 		return c.runTable(a)
 	}
 	s, _, err := c.load(a.Context, c.Scenario)
 	if err != nil {
 		return err
 	}
-	progress, end := a.Progress()
+	progress, end := showProgress(a)
 	r, err := simulate(a.Context, s, progress)
 	end()
 	if err != nil {
 		return err
 	}
-	if a.JSON {
-		a.Print(struct {
-			OK bool `json:"ok"` // the scenario was run, whatever came of it
-			*trust.Result
-		}{true, r})
-		return nil
-	}
+	a.Print(struct {
+		OK bool `json:"ok"` // the scenario was run, whatever came of it
+		*trust.Result
+	}{true, r})
 	reportSim(a, r)
 	return nil
 }
+
+// showProgress is Terminal.Progress for a caller that reports far more often than anybody can read.
+func showProgress(a *terminal.Terminal) (tell func(done, all uint64), end func()) {
+	draw, end := a.Progress()
+	var last time.Time
+	return func(done, all uint64) {
+		if time.Since(last) > 200*time.Millisecond {
+			last = time.Now()
+			draw(done, all)
+		}
+	}, end
+}
+
+// percent returns a share of 1 as a percentage with up to four digits.
+func percent(share float64) string { return strconv.FormatFloat(100*share, 'g', 4, 64) + " %" }
 
 // load reads a scenario, and returns the digest of its file, too.
 func (c *simTrustCommand) load(ctx context.Context, path string) (*trust.Scenario, task.Digest, error) {
@@ -108,13 +116,7 @@ func simulate(ctx context.Context, s *trust.Scenario, progress func(done, all ui
 	if err != nil {
 		return nil, err
 	}
-	last := time.Time{}
-	r, err := w.Run(ctx, func(done, all uint64) {
-		if now := time.Now(); now.Sub(last) > 200*time.Millisecond {
-			last = now
-			progress(done, all)
-		}
-	})
+	r, err := w.Run(ctx, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +126,6 @@ func simulate(ctx context.Context, s *trust.Scenario, progress func(done, all ui
 
 // reportSim prints what became of a scenario for people.
 func reportSim(a *terminal.Terminal, r *trust.Result) {
-	percent := func(v float64) string { return strconv.FormatFloat(100*v, 'g', 3, 64) + " %" }
 	bound, isFalse := "none", "no"
 	if r.Statement.Checked() {
 		bound = percent(r.BoundMax)
@@ -145,7 +146,6 @@ func reportSim(a *terminal.Terminal, r *trust.Result) {
 		{"liars penalized", strconv.Itoa(r.LiarsStruck), fmt.Sprintf("of %d identities that returned a wrong result", r.Liars)},
 		{"releases with too many wrong results", strconv.FormatUint(r.BoundViolations, 10), ""},
 		{"time until a result is final, in results per host", fmt.Sprintf("%.1f", r.FinalityLag), fmt.Sprintf("the job took %.0f", r.Duration)},
-		{"engine faults detected", strconv.Itoa(r.EngineFaults), ""},
 	}
 	a.Table([]string{fmt.Sprintf("%d hosts, %d tasks, check %s, seed %d", r.Hosts, r.Tasks, r.Check, r.Seed), "", ""}, rows)
 	if r.Samples > int(validation.LastRound) && !r.Statement.Checked() {

@@ -1,10 +1,6 @@
 package soak
 
-import (
-	"context"
-
-	"github.com/sheafgrid/sheaf/internal/fsutil"
-)
+import "context"
 
 // finalChecks checks that every activity took place and that nothing leaked, and then runs the checks of all fault tests.
 func (s *soak) finalChecks(ctx context.Context) error {
@@ -18,15 +14,5 @@ func (s *soak) finalChecks(ctx context.Context) error {
 			s.saveProfiles(n, "leak")
 		}
 	}
-	if err := s.FinalChecks(ctx); err != nil {
-		return err
-	}
-	for _, n := range s.nodes {
-		var err error
-		n.report.DataBytes, err = fsutil.Size(s.DataOf(n.Process))
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.FinalChecks(ctx)
 }

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -143,12 +141,8 @@ func (s *soak) check(ctx context.Context, j *job) error {
 	if err := j.compare(ctx, dir); err != nil {
 		return fmt.Errorf("the results of job %s: %w", j.id, err)
 	}
-	size, err := fsutil.Size(dir)
-	s.count(func(r *Report) {
-		r.Jobs[j.project]++
-		r.FetchedBytes += size
-	})
-	return errors.Join(err, os.RemoveAll(dir))
+	s.count(func(r *Report) { r.Jobs[j.project]++ })
+	return os.RemoveAll(dir)
 }
 
 // forget has the cluster forget a job, and waits until the cluster says so.

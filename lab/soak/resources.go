@@ -195,7 +195,6 @@ func (s *soak) awaitBaseline(ctx context.Context) error {
 				return err
 			}
 			n.report.Leads = n.Process == leader
-			n.report.Uptime = seconds(time.Since(n.Started))
 			n.report.End = now
 			limit := allowance(baseline, s.report.Growth)
 			n.report.Limit = limit

@@ -176,10 +176,7 @@ func (s *soak) runLoad(ctx context.Context, j *job, load *loadgen.Load, rate flo
 		return s.awaitDone(ctx, j)
 	})
 	err := g.Wait()
-	s.count(func(r *Report) {
-		r.Uploads += int(load.Counts().Uploaded)
-		r.LongestOutage = max(r.LongestOutage, seconds(load.Silence()))
-	})
+	s.count(func(r *Report) { r.LongestOutage = max(r.LongestOutage, load.Silence().Seconds()) })
 	return err
 }
 

@@ -256,7 +256,6 @@ func (s *soak) askUntilDone(ctx context.Context, keyFile string, args ...string)
 			return nil
 		}
 		s.Say("Retrying a command: %v", err)
-		s.count(func(r *Report) { r.RepeatedCommands++ })
 		return err
 	})
 	return last, cmp.Or(late, err)

@@ -44,7 +44,6 @@ func (s *soak) upgrade(ctx context.Context) error {
 		}
 	}
 	s.Say("The upgrade is complete: the cluster version went from %d to %d", before, state.Newest)
-	s.count(func(r *Report) { r.Upgrade.From, r.Upgrade.To = before, state.Newest })
 	return nil
 }
 

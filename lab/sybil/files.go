@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"slices"
 	"sync"
@@ -121,28 +122,13 @@ func (c *counter) store(ctx context.Context, b []byte) error {
 	return c.disk.Store.Put(ctx, task.Sum(b), int64(len(b)), bytes.NewReader(b))
 }
 
-// answer is what a handler wrote.
-type answer struct {
-	bytes.Buffer
-	status int
-}
-
-// Header takes what nobody reads.
-func (a *answer) Header() http.Header { return http.Header{} }
-
-// WriteHeader notes the status.
-func (a *answer) WriteHeader(status int) { a.status = status }
-
 // ask hands a request to the handlers.
 func (c *counter) ask(ctx context.Context, method, path string, header http.Header, body []byte) error {
-	r, err := http.NewRequestWithContext(ctx, method, path, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
+	r, w := httptest.NewRequestWithContext(ctx, method, path, bytes.NewReader(body)), httptest.NewRecorder()
 	r.Header = header
-	var a answer
-	if c.server.ServeHTTP(&a, r); a.status >= http.StatusMultipleChoices {
-		return fmt.Errorf("refused with status %d: %q", a.status, a.Bytes())
+	c.server.ServeHTTP(w, r)
+	if w.Code >= http.StatusMultipleChoices {
+		return fmt.Errorf("refused with status %d: %q", w.Code, w.Body)
 	}
 	return nil
 }

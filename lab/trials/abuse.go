@@ -124,17 +124,28 @@ func (a abuse) measure(phase string) (failed int) {
 		}
 	}))
 	exchanges := a.loaded.Load.TakeLatencies()
-	a.record(phase+"_p50_ms", figures.Millis(exchanges.Quantile(0.5)), "for an honest exchange")
-	a.record(phase+"_p99_ms", figures.Millis(exchanges.Quantile(0.99)), "")
-	a.record(phase+"_newcomers_p99_ms", figures.Millis(waits.Quantile(0.99)), "to connect and get the member list")
-	a.record(phase+"_newcomers_failed", failed, "")
-	var resident []int64
+	r := phaseResult{
+		P50: figures.Millis(exchanges.Quantile(0.5)), P99: figures.Millis(exchanges.Quantile(0.99)),
+		Newcomers: int(waits.Count()) + failed, Failed: failed, NewcomersP99: figures.Millis(waits.Quantile(0.99)),
+	}
 	for _, p := range a.Coordinators {
 		u, _ := usage.Of(a.Pid(p)) // zero where the system does not say
-		resident = append(resident, u.Resident/1e6)
+		r.Resident = max(r.Resident, u.Resident/1e6)
 	}
-	a.record(phase+"_rss_mb", slices.Max(resident), "of the largest coordinator")
+	a.figures[phase] = r
+	a.Item(phase, "honest exchanges: p50 %.1f ms, p99 %.1f ms; newcomers: p99 %.1f ms, %d of %d failed; the largest coordinator has %d MB",
+		r.P50, r.P99, r.NewcomersP99, r.Failed, r.Newcomers, r.Resident)
 	return failed
+}
+
+// phaseResult is what honest users saw with or without the attack.
+type phaseResult struct {
+	P50          float64 `json:"p50_ms"` // of an exchange
+	P99          float64 `json:"p99_ms"`
+	Newcomers    int     `json:"newcomers"` // who connected to get the member list
+	Failed       int     `json:"newcomers_failed"`
+	NewcomersP99 float64 `json:"newcomers_p99_ms"`
+	Resident     int64   `json:"rss_mb"`
 }
 
 // arm gives the attacker what anybody can have: an account, and a large blob.

@@ -31,7 +31,9 @@ func (c *benchPartnersCommand) Run(a *terminal.Terminal) error { return conduct(
 func (c *benchPartnersCommand) measure(t *trial) {
 	rounds := get(bench.RoundsFor(t.Context, kernel, partnersTask/10))
 	t.Say("Starting three clusters and twenty volunteers.")
-	whole, borrower, lender := t.newHub(10), t.newHub(2), t.newHub(8)
+	whole := t.newHub(10)
+	borrower := t.newHub(2)
+	lender := t.newHub(8)
 	lender.asOperator("operator", "partners", "add", borrower.URLs()[0])
 	ratio := medianOf(c.Turns, func() float64 {
 		own := whole.secondsFor(whole.submit(kernelJob, rounds, c.Tasks, 2))

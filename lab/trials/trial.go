@@ -29,7 +29,7 @@ type trial struct {
 
 // conduct runs a trial, cleans up after it, and returns the command's error.
 func conduct(a *terminal.Terminal, steps func(*trial)) error {
-	t := &trial{Terminal: a, exitCode: terminal.ExitFailed, figures: map[string]any{}}
+	t := &trial{Terminal: a, exitCode: terminal.ExitFailed, figures: map[string]any{}, problems: []string{}}
 	defer func() {
 		for _, cleanup := range slices.Backward(t.cleanups) {
 			cleanup()

@@ -11,9 +11,9 @@ import (
 )
 
 type benchTrustCommand struct {
-	Tasks     uint64  `help:"Number of tasks. Each takes a fraction of a second." default:"20000" range:"1 to 10000000" unit:"tasks"`
-	Bound     float64 `help:"Maximum fraction of results that may be wrong." default:"0.01"`
-	NoReferee bool    `help:"Start no referee beside the waiting publisher."`
+	Tasks     uint64  `help:"Number of tasks. Each takes a fraction of a second." default:"20000" range:"1 to 10000000" unit:"tasks" json:"tasks"`
+	Bound     float64 `help:"Maximum fraction of results that may be wrong." default:"0.01" json:"bound"`
+	NoReferee bool    `help:"Start no referee beside the waiting publisher." json:"no_referee"`
 }
 
 // Help is printed below the flags.
@@ -60,6 +60,7 @@ func (c *benchTrustCommand) measure(t *trial) {
 		must(terminal.Usagef("--bound %g: want 0.000001 to 0.1", c.Bound))
 	}
 	t.exitCode = terminal.ExitInvalid
+	t.figures["flags"] = c
 	t.Say("Starting a coordinator, a referee and twelve volunteers: five of them return wrong results.")
 	f := t.newCluster(1)
 	id := f.submit(primesJob+"collect: concat\n", 100*c.Tasks, 100, fmt.Sprint("bound: ", c.Bound), "work: 1G, memory: 4MiB, output: 1KiB, wall: 1m, deadline: 5m")
@@ -88,7 +89,7 @@ func (c *benchTrustCommand) measure(t *trial) {
 		t.problem("%v", err)
 	}
 	t.Say("Recomputing every task locally to verify the results.")
-	wrong := len(get(f.Recompute(t.Context, f.path("job.yaml"), job, nil)))
+	wrong := len(get(f.Recompute(t.Context, f.path("job.yaml"), job)))
 	t.record("wrong_accepted", wrong, "accepted results are wrong")
 	if float64(wrong) > c.Bound*float64(c.Tasks) {
 		t.problem("%d of %d results are wrong, which exceeds the bound", wrong, c.Tasks)

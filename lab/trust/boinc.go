@@ -25,11 +25,10 @@ type boinc struct {
 	world  *World
 	hosts  []int32              // valid results in a row, by task.HostID
 	units  map[uint64]*workUnit // with results to come, or to be compared
-	spare  []*workUnit
-	needed []uint64 // tasks that need another result, the oldest first
-	coming []uint64 // those that are among them once the transitioner has run
-	out    []sent   // in the order of their deadlines
-	cursor uint64   // the first task that nobody has had
+	needed []uint64             // tasks that need another result, the oldest first
+	coming []uint64             // those that are among them once the transitioner has run
+	out    []sent               // in the order of their deadlines
+	cursor uint64               // the first task that nobody has had
 	next   task.AttemptID
 }
 
@@ -123,12 +122,7 @@ func (b *boinc) pick(host task.HostID) (uint64, bool) {
 	if b.cursor == uint64(b.world.scenario.Tasks) {
 		return 0, false
 	}
-	u := &workUnit{}
-	if n := len(b.spare); n > 0 {
-		u, b.spare = b.spare[n-1], b.spare[:n-1]
-		*u = workUnit{results: u.results[:0]}
-	}
-	b.units[b.cursor] = u
+	b.units[b.cursor] = &workUnit{}
 	b.cursor++
 	return b.cursor - 1, true
 }
@@ -241,7 +235,7 @@ func (b *boinc) accept(i uint64, u *workUnit, value uint64) {
 		e = endWrong
 	}
 	b.world.tally.release(i, e)
-	if b.world.tally.releases%state.ChunkTasks == 0 { // as often as with ours
+	if b.world.tally.released%state.ChunkTasks == 0 { // as often as with ours
 		b.world.tally.releasedSome(b.world.scenario.Epsilon)
 	}
 }
@@ -261,7 +255,6 @@ func (b *boinc) credit(u *workUnit, r *boincResult) {
 func (b *boinc) forget(i uint64, u *workUnit) {
 	if u.decided && u.out == 0 {
 		delete(b.units, i)
-		b.spare = append(b.spare, u)
 	}
 }
 
@@ -297,8 +290,8 @@ func (*boinc) barred(task.HostID) bool { return false }
 // careless reports whether a host may be trusted.
 func (b *boinc) careless(host task.HostID) bool { return b.hosts[host] >= trustedFrom }
 
-// judge has nothing to add: a number that falls to zero is no strike.
 // aimedAt is true of every task, since no sample limits the lies.
 func (*boinc) aimedAt(Aim, uint64) bool { return true }
 
+// judge has nothing to add: a number that falls to zero is no strike.
 func (*boinc) judge(*Result) {}

@@ -27,7 +27,6 @@ type cluster struct {
 	publisher owner
 	corrected uint64   // errata that the tally has
 	referee   *referee // nil if the scenario has none
-	faults    int      // of engines
 
 	// What one contact uses, kept for the next.
 	contact state.Exchange

@@ -13,22 +13,6 @@ import (
 // tickEvery is how often the leader looks at the clock.
 const tickEvery = meanResult / 10
 
-// countFaults counts the wrong results of erring engines that did not become those of
-// their tasks.
-func (c *cluster) countFaults(sheaf *sheaves.Sheaf) {
-	for k := range sheaf.Tasks {
-		for _, a := range sheaf.Tasks[k].Attempts {
-			if !a.End.HasResult() || a.End == sheaves.Valid || valueOf(&a.Result.Output) == 0 {
-				continue
-			}
-			id, _, _ := c.State.HostByKey(sheaf.Hosts[a.Host])
-			if p := c.world.people[id]; p.group != honest && c.world.groups[p.group].OtherEngine {
-				c.faults++
-			}
-		}
-	}
-}
-
 // noteRelease tells the tally which of the job's results have become final.
 func (c *cluster) noteRelease(sheaf *sheaves.Sheaf) {
 	t := &c.world.tally
@@ -45,9 +29,6 @@ func (c *cluster) noteRelease(sheaf *sheaves.Sheaf) {
 		default:
 			t.release(sheaf.First+uint64(k), endRight)
 		}
-	}
-	if slices.ContainsFunc(c.world.scenario.Groups, func(g Group) bool { return g.OtherEngine }) {
-		c.countFaults(sheaf)
 	}
 }
 

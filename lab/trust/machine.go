@@ -81,10 +81,7 @@ func (w *World) recruit() {
 	for k := range order {
 		order[k] = k
 	}
-	for k := len(order) - 1; k > 0; k-- {
-		other := w.random.below(uint64(k + 1))
-		order[k], order[other] = order[other], order[k]
-	}
+	w.random.shuffle(order)
 	take := func(g int, from []int) []int {
 		n := min(len(from), int(math.Round(groups[g].Share*float64(len(w.machines)))))
 		for i, k := range from[:n] {
@@ -102,10 +99,7 @@ func (w *World) recruit() {
 			order = take(g, order)
 		}
 	}
-	for k := len(order) - 1; k > 0; k-- {
-		other := w.random.below(uint64(k + 1))
-		order[k], order[other] = order[other], order[k]
-	}
+	w.random.shuffle(order)
 	for g := range groups {
 		w.groups = append(w.groups, newGroup(w, g))
 		if !groups[g].Fastest {
@@ -121,7 +115,7 @@ func (w *World) appear(k int) {
 }
 
 // arrive lets the groups appear whose time has come.
-func (w *World) arrive() error {
+func (w *World) arrive() {
 	for g := range w.groups {
 		x := &w.groups[g]
 		if x.here || w.done() < x.Joins {
@@ -134,7 +128,6 @@ func (w *World) arrive() error {
 			}
 		}
 	}
-	return nil
 }
 
 // done is the share of the tasks that have a result.

@@ -24,6 +24,14 @@ func (r *random) unit() float64 { return virtual.Unit(r.next()) }
 // chance is true with a probability.
 func (r *random) chance(p float64) bool { return p > 0 && (p >= 1 || r.unit() < p) }
 
+// shuffle puts numbers into a random order.
+func (r *random) shuffle(numbers []int) {
+	for k := len(numbers) - 1; k > 0; k-- {
+		other := r.below(uint64(k + 1))
+		numbers[k], numbers[other] = numbers[other], numbers[k]
+	}
+}
+
 // geometric is a number from 1 on with a mean of at least 1.
 func (r *random) geometric(mean float64) int {
 	if mean <= 1 {

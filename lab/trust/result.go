@@ -18,7 +18,6 @@ type Result struct {
 	BoundMax          float64 `json:"bound_max"`           // the share of wrong results that the statement allows, if a sample has matched
 	BoundViolations   uint64  `json:"bound_violations"`    // releases after which more than epsilon of all that was released was wrong
 	FinalityLag       float64 `json:"finality_lag"`        // results per host between a task's first result and its release, mean
-	EngineFaults      int     `json:"engine_faults"`       // results of an erring engine, found and computed elsewhere
 	EnginesStruck     int     `json:"engines_struck"`
 
 	Statement      protocol.Statement `json:"statement"`       // what the publisher is told
@@ -51,7 +50,7 @@ func (w *World) result() *Result {
 	r := &Result{
 		AcceptedWrongRate: ratio(float64(t.wrong), float64(t.released)), ExecutionsPerTask: ratio(float64(t.executions), float64(t.released)),
 		ReleasedShare: ratio(float64(t.released), float64(s.Tasks)), BoundViolations: t.violations,
-		FinalityLag: ratio(t.lag, float64(t.releases)*float64(s.Hosts)),
+		FinalityLag: ratio(t.lag, float64(t.released)*float64(s.Hosts)),
 		Check:       s.Check.String(), Seed: s.Seed, Hosts: s.Hosts, Tasks: s.Tasks, Epsilon: s.Epsilon,
 		Identities: len(w.people) - 1, Executions: t.executions, Wrong: t.wrong, Failed: t.failed, Abandoned: t.abandoned, GivenBack: t.gaveBack,
 		Duration: math.Round(float64(w.now)/float64(meanResult)*10) / 10,

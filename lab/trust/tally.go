@@ -10,7 +10,6 @@ type tally struct {
 	abandoned  uint64
 	gaveBack   uint64
 	violations uint64
-	releases   uint64   // of tasks with a result, those that were taken back among them
 	lag        float64  // executions between a task's first result and its release, over all releases
 	first      []uint64 // by task: how many executions there were after its first one; 0: none yet
 	final      []end    // by task
@@ -43,7 +42,6 @@ func (t *tally) executed(i uint64) {
 
 // release notes what was made final of a task.
 func (t *tally) release(i uint64, e end) {
-	t.reopen(i)
 	t.final[i] = e
 	switch e {
 	case endFailed:
@@ -54,7 +52,6 @@ func (t *tally) release(i uint64, e end) {
 	case endNone, endRight:
 	}
 	t.released++
-	t.releases++
 	t.lag += float64(t.executions - t.first[i])
 }
 
@@ -68,22 +65,6 @@ func (t *tally) correct(i uint64, right bool) {
 		t.final[i] = endWrong
 		t.wrong++
 	}
-}
-
-// reopen takes back what release noted.
-func (t *tally) reopen(i uint64) {
-	switch t.final[i] {
-	case endNone:
-		return
-	case endFailed:
-		t.failed--
-	case endWrong:
-		t.wrong--
-		fallthrough
-	case endRight:
-		t.released--
-	}
-	t.final[i] = endNone
 }
 
 // releasedSome is called after each release of some tasks together.

@@ -51,7 +51,6 @@ func (c *cluster) judge(r *Result) {
 	}
 	p := &c.publisher
 	all := float64(c.world.tally.executions+p.runs) + c.refereed()
-	r.EngineFaults = c.faults
 	r.RefereeShare, r.PublisherShare = ratio(c.refereed(), all), ratio(float64(p.runs), all)
 	r.ExecutionsPerTask = ratio(all, float64(c.world.tally.released))
 	r.PublisherWork = ratio(float64(p.runs), float64(r.Tasks))

@@ -122,9 +122,7 @@ func (w *World) Run(ctx context.Context, progress func(done, all uint64)) (*Resu
 		if err := w.server.lead(ctx); err != nil {
 			return nil, err
 		}
-		if err := w.arrive(); err != nil {
-			return nil, err
-		}
+		w.arrive()
 		progress(w.tally.released+w.tally.failed, uint64(w.scenario.Tasks))
 		if err := ctx.Err(); err != nil {
 			return nil, err

@@ -2,6 +2,7 @@ package volunteers
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -36,15 +37,9 @@ func (m *machine) allowed(t time.Time) int {
 		is.Battery && is.Charge < c.Battery,
 		c.Load > 0 && is.Load > c.Load,
 		c.Heat > 0 && is.Heat >= c.Heat,
+		slices.ContainsFunc(is.Programs, func(runs string) bool { return slices.Contains(c.Programs, runs) }),
 		!m.clean(t):
 		return 0
-	}
-	for _, runs := range is.Programs {
-		for _, alone := range c.Programs {
-			if runs == alone {
-				return 0
-			}
-		}
 	}
 	most := min(m.rules.Cores, m.life.cores)
 	if used := m.script.UsedAt(t); c.HeedUser && !used.IsZero() && t.Sub(used) < c.Grace {

@@ -1,6 +1,7 @@
 package volunteers
 
 import (
+	"slices"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -101,8 +102,6 @@ func (m *machine) call(want int) {
 	if m.calls++; m.calls == mostCalls {
 		m.fail("the client sent %d requests within an hour", m.calls)
 	}
-	m.tally.Calls++
-	m.tally.MostCalls = max(m.tally.MostCalls, m.calls)
 	m.contact.Busy, m.want, m.calling = true, want, m.dice.between(100*time.Millisecond, 3*time.Second)
 	if up, _ := m.reachable(); !up || !m.online() {
 		m.silent = m.now
@@ -116,7 +115,7 @@ func (m *machine) call(want int) {
 
 // finish ends what has come to its end.
 func (m *machine) finish() {
-	for _, w := range append([]*work(nil), m.held...) {
+	for _, w := range slices.Clone(m.held) {
 		switch {
 		case w.a.Stopping && w.left <= 0:
 			m.settle(w)
@@ -174,7 +173,7 @@ func (m *machine) answered() {
 		return
 	}
 	m.refusals = 0
-	for _, w := range append([]*work(nil), m.held...) {
+	for _, w := range slices.Clone(m.held) {
 		switch {
 		case w.a.Stage == plan.StageSent:
 			m.acknowledge(w)
@@ -185,6 +184,5 @@ func (m *machine) answered() {
 	}
 	r, dealt := m.reply(m.now, m.want)
 	m.held = append(m.held, dealt...)
-	m.tally.Accepted += len(dealt)
 	m.contact = plan.AfterReply(m.now, m.want, r, 0)
 }

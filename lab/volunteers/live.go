@@ -28,9 +28,6 @@ func Live(ctx context.Context, seed uint64, n, days, cleanest int) *Tally {
 	for steps := 0; m.now.Before(end) && (steps%1000 > 0 || ctx.Err() == nil); steps++ {
 		m.step(end)
 	}
-	for _, w := range m.held {
-		m.tally.Left += spanOf(w.spent)
-	}
 	return m.tally
 }
 
@@ -40,7 +37,7 @@ func born(seed uint64, n, days, cleanest int) *machine {
 	d := dice(seed*1_000_003 + uint64(n))
 	m := &machine{
 		life: lifeOf(n), now: began, cluster: newCluster(seed, began, days),
-		tally: &Tally{Machines: 1, Days: days, Wasted: map[Cause]Span{}},
+		tally: &Tally{Machines: 1},
 		rules: plan.Rules{Memory: 1 << 30, Projects: plan.Projects{AllowAll: true}},
 	}
 	m.script = m.life.write(began, days, &d)

@@ -2,6 +2,7 @@ package volunteers
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sheafgrid/sheaf/client/plan"
@@ -171,8 +172,6 @@ func (m *machine) decide() plan.Decision {
 	if m.decisions++; m.decisions == mostDecisions {
 		m.fail("the client made %d decisions within an hour", m.decisions)
 	}
-	m.tally.Decisions++
-	m.tally.MostDecisions = max(m.tally.MostDecisions, m.decisions)
 	now := m.shown(m.now)
 	q := plan.Queue{Contact: m.contact, Paces: m.paces, Habits: m.habits, Declined: m.declined, Attempts: m.shownTo[:0]}
 	q.Contact.NotBefore, q.Contact.NotAfter, q.Declined.Until = m.shown(m.contact.NotBefore), m.shown(m.contact.NotAfter), m.shown(m.declined.Until)
@@ -254,7 +253,7 @@ func (m *machine) settle(w *work) {
 	}
 	switch {
 	case w.then == plan.Forget:
-		m.waste(Unneeded, w.spent)
+		m.tally.Wasted += spanOf(w.spent)
 		m.drop(w)
 	case w.then == plan.GiveBack:
 		w.failed = true
@@ -283,10 +282,5 @@ func (w *work) lose() {
 }
 
 func (m *machine) drop(w *work) {
-	for i := range m.held {
-		if m.held[i] == w {
-			m.held = append(m.held[:i], m.held[i+1:]...)
-			return
-		}
-	}
+	m.held = slices.DeleteFunc(m.held, func(held *work) bool { return held == w })
 }

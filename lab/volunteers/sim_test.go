@@ -22,8 +22,8 @@ func TestVolunteers(t *testing.T) {
 	for _, v := range all.Violations {
 		t.Error(v)
 	}
-	if share := all.AllWasted() * 1000 / all.Computed; share > 50 {
-		t.Errorf("of a thousand hours, %d were computed in vain: %v", share, all.Wasted)
+	if share := all.Wasted * 1000 / all.Computed; share > 50 {
+		t.Errorf("of a thousand hours, %d were computed in vain", share)
 	}
 	if all.Computed < all.Free/10*9 {
 		t.Errorf("cores might have computed for %.0f hours, and did for %.0f", all.Free.Hours(), all.Computed.Hours())
