@@ -1,9 +1,11 @@
 package loadgen
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/wire"
 	"github.com/sheafgrid/sheaf/protocol"
@@ -20,6 +22,10 @@ type attempt struct {
 	uploaded task.Digest // of its output, once that is uploaded
 }
 
+// listHead is an encoded list of outputs, up to the size and digest of its only entry. Encoding each list anew would cost
+// more than the rest of a report.
+var listHead = bytes.TrimSuffix(listOf(0, task.Digest{}).Encode(), make([]byte, 1+len(task.Digest{})))
+
 // report returns the attempt's result.
 func (a *attempt) report(size int) protocol.Report {
 	// A client draws its nonce. To a coordinator this one looks the same, and it costs nothing.
@@ -29,7 +35,8 @@ func (a *attempt) report(size int) protocol.Report {
 		r.Inline = [][]byte{AppendAnswer(make([]byte, 0, size), a.sum, size)}
 		digest = task.Sum(r.Inline[0])
 	}
-	r.Outputs = listOf(size, digest).Encode()
+	var room [binary.MaxVarintLen64]byte
+	r.Outputs = slices.Concat(listHead, binary.AppendUvarint(room[:0], uint64(size)), digest[:])
 	return r
 }
 
