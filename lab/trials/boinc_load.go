@@ -6,8 +6,10 @@ import (
 	"context"
 	"crypto/md5"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"slices"
 	"strconv"
@@ -285,6 +287,9 @@ func (h *crowdHost) post(ctx context.Context, url string, body []byte) []byte {
 		h.conns[address] = &loadgen.Connection{}
 	}
 	reply, err := h.conns[address].Post(ctx, address, "/"+path, body)
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" && !op.Timeout() && ctx.Err() == nil {
+		must(err) // the server is gone, so the figures would mean nothing
+	}
 	if err != nil {
 		h.complaint.Store(err.Error())
 		return nil
