@@ -9,6 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/lab/figures"
 	"github.com/sheafgrid/sheaf/lab/processes"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -64,8 +65,24 @@ func (c *benchChainCommand) measure(t *trial) {
 	for i := 1; i < c.Jobs; i++ {
 		f.write(fmt.Sprintf("steps/%d.yaml", i), fmt.Appendf(nil, smallStep+"after: %d\n", i-1))
 	}
-	job := f.awaitDone(time.Minute+time.Duration(c.Jobs)*5*time.Second, f.submitFile("steps"))
+	job := f.awaitChain(f.submitFile("steps"))
 	t.record("per_job_s", float64(job.Finished-job.Submitted)/1000/float64(c.Jobs), "for each job, including its task")
+}
+
+// awaitChain waits for a chain to succeed, as long as one of its jobs finishes each minute.
+func (c *cluster) awaitChain(id task.JobID) protocol.JobView {
+	job := protocol.JobView{State: "running"}
+	for finished := 0; job.State == "running"; {
+		c.await(time.Minute, "the next job in the chain to finish", func() bool {
+			c.sleep(time.Second) // asking must not slow the chain down
+			must(c.Any(protocol.JobPath(id), &job))
+			return job.State != "running" || job.Chain.Rounds > finished
+		})
+		if job.State == "running" {
+			finished = job.Chain.Rounds
+		}
+	}
+	return c.awaitDone(time.Minute, id)
 }
 
 // roundTimes are when volunteers heard that their results of a round were accepted.

@@ -127,7 +127,7 @@ func (c *cluster) awaitDone(limit time.Duration, id task.JobID) (job protocol.Jo
 }
 
 // secondsFor returns the time from a job's submission to its end, by the cluster's clock.
-func (c *cluster) secondsFor(id task.JobID) float64 {
-	job := c.awaitDone(3*time.Hour, id)
+func (c *cluster) secondsFor(limit time.Duration, id task.JobID) float64 {
+	job := c.awaitDone(limit, id)
 	return float64(job.Finished-job.Submitted) / 1000
 }

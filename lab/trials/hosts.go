@@ -45,7 +45,7 @@ func (c *benchHostsCommand) measure(t *trial) {
 	rounds := 0 // a job that is submitted again is not computed again
 	timeJob := func(f *cluster) float64 {
 		rounds++
-		return f.secondsFor(f.submit(kernelJob, rounds, 4, 2))
+		return f.secondsFor(time.Hour, f.submit(kernelJob, rounds, 4, 2))
 	}
 	for _, f := range []*cluster{empty, crowded} {
 		f.addVolunteer("ada")

@@ -35,9 +35,10 @@ func (c *benchPartnersCommand) measure(t *trial) {
 	borrower := t.newHub(2)
 	lender := t.newHub(8)
 	lender.asOperator("operator", "partners", "add", borrower.URLs()[0])
+	limit := time.Minute + 2*time.Duration(c.Tasks)*partnersTask
 	ratio := medianOf(c.Turns, func() float64 {
-		own := whole.secondsFor(whole.submit(kernelJob, rounds, c.Tasks, 2))
-		borrowed := borrower.secondsFor(borrower.submit(kernelJob, rounds, c.Tasks, 2))
+		own := whole.secondsFor(limit, whole.submit(kernelJob, rounds, c.Tasks, 2))
+		borrowed := borrower.secondsFor(limit, borrower.submit(kernelJob, rounds, c.Tasks, 2))
 		t.Say("The job took %.1f s with own volunteers and %.1f s with borrowed ones.", own, borrowed)
 		rounds++ // a job that is submitted again is not computed again
 		return borrowed / own

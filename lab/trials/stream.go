@@ -130,7 +130,9 @@ func (c *benchStreamCommand) stream(ctx context.Context, f *cluster) {
 
 func (c *benchStreamCommand) rounds(ctx context.Context, f *cluster) {
 	id := f.submit(roundsJob, c.Trajectories, c.Steps)
-	for pace.Sleep(ctx, time.Second) && !f.hasEnded(id, &protocol.JobView{}) {
+	job := protocol.JobView{State: "running"}
+	for job.State == "running" && pace.Sleep(ctx, time.Second) {
+		must(f.Any(protocol.JobPath(id), &job))
 	}
 	must(ctx.Err())
 	f.awaitDone(time.Minute, id)
