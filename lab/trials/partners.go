@@ -2,10 +2,12 @@ package trials
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/lab/bench"
+	"github.com/sheafgrid/sheaf/lab/processes"
 )
 
 type benchPartnersCommand struct {
@@ -19,7 +21,7 @@ func (*benchPartnersCommand) Help() string {
 
     sheaf-lab bench partners --json
 
-Runs a job on a cluster with ten volunteers, and on a cluster that has two and borrows eight. Each volunteer gets a tenth of a core, so a task takes at least 5 s.`
+Runs a job on a cluster with ten volunteers, and on a cluster that has two and borrows eight. Then checks that the lent volunteers return when their own cluster has work. Each volunteer gets a tenth of a core, so a task takes at least 5 s.`
 }
 
 // partnersTask is how long a task takes at a tenth of a core.
@@ -44,6 +46,16 @@ func (c *benchPartnersCommand) measure(t *trial) {
 		return borrowed / own
 	})
 	t.record("ratio", ratio, "times as long with borrowed volunteers (median)")
+
+	const endless = 1_000_000 // tasks
+	borrower.submit(kernelJob, rounds, endless, 2)
+	t.sleep(8 * partnersTask) // long enough for busy clients to start polling less often
+	lender.submit(kernelJob, rounds, endless, 2)
+	isAway := func(p *processes.Process) bool { return acceptedOf(p) == 0 } // a trail covers only the client's own cluster
+	took := timed(func() {
+		lender.await(5*time.Minute, "the lent volunteers to return", func() bool { return !slices.ContainsFunc(lender.Clients, isAway) })
+	})
+	t.record("return_s", took.Seconds(), "until each lent volunteer has a result for its own cluster, including the task")
 }
 
 // newHub starts a coordinator with slow volunteers, who agree to be lent.
