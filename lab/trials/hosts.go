@@ -9,6 +9,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/lab/figures"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 type benchHostsCommand struct {
@@ -43,9 +44,11 @@ func (c *benchHostsCommand) measure(t *trial) {
 	}
 
 	rounds := 0 // a job that is submitted again is not computed again
+	latest := map[*cluster]task.JobID{}
 	timeJob := func(f *cluster) float64 {
 		rounds++
-		return f.secondsFor(time.Hour, f.submit(kernelJob, rounds, 4, 2))
+		latest[f] = f.submit(kernelJob, rounds, 4, 2)
+		return f.secondsFor(time.Hour, latest[f])
 	}
 	for _, f := range []*cluster{empty, crowded} {
 		f.addVolunteer("ada")
@@ -55,12 +58,14 @@ func (c *benchHostsCommand) measure(t *trial) {
 	compare("job", c.Rounds, timeJob)
 
 	const cachedFor = 1100 * time.Millisecond
-	for _, page := range []string{"/", "/people", protocol.PathHosts, protocol.PathJobs, "/metrics"} {
-		compare(page, 5, func(f *cluster) float64 {
-			t.sleep(cachedFor)
-			return timed(func() { get(f.Get(f.URLs()[0] + page)) }).Seconds()
-		})
+	timePage := func(f *cluster, path string) float64 {
+		t.sleep(cachedFor)
+		return timed(func() { get(f.Get(f.URLs()[0] + path)) }).Seconds()
 	}
+	for _, path := range []string{"/", "/people", protocol.PathHosts, "/metrics"} {
+		compare(path, 5, func(f *cluster) float64 { return timePage(f, path) })
+	}
+	compare(protocol.PathJobs+"/ID", 5, func(f *cluster) float64 { return timePage(f, protocol.JobPath(latest[f])) })
 }
 
 // enrolDead adds hosts that enrol, ask for work once, and never call again.
