@@ -64,7 +64,10 @@ func (t *trial) newHub(volunteers int) *cluster {
 	for i := range volunteers {
 		name := fmt.Sprint("v", i+1)
 		h.addVolunteer(name, "--page", "off")
-		h.await(time.Minute, name+" to enrol", func() bool { return get(h.View(h.URLs()[0])).Hosts > i })
+		h.await(time.Minute, name+" to enrol", func() bool {
+			view, err := h.View(h.URLs()[0])
+			return err == nil && view.Hosts > i
+		})
 		h.sheaf("client", "set", "cpu_percent=10", "others_percent=any", "--data", name)
 		h.sheaf("client", "partners", "on", "--data", name)
 	}

@@ -117,7 +117,10 @@ func (n stateNode) underLoad(rate float64, limit time.Duration, what string, hol
 
 // finish keeps the hosts at work until so many tasks are released, and waits until these are sealed.
 func (n stateNode) finish(tasks uint64) {
-	n.underLoad(0, time.Hour, "tasks to be released", func() bool { return n.level().Released >= tasks })
+	n.underLoad(0, time.Hour, "tasks to be released", func() bool {
+		var job protocol.JobView // under full load, a request may be refused or time out
+		return n.Any(protocol.JobPath(n.loaded.Jobs[0]), &job) == nil && job.Levels[0].Released >= tasks
+	})
 	n.await(5*time.Minute, "the released tasks to be sealed", func() bool {
 		level := n.level()
 		return level.Sealed >= level.Released

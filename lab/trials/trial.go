@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/platform/usage"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -98,6 +100,9 @@ func (t *trial) cleanup(f func()) { t.cleanups = append(t.cleanups, f) }
 // record reports a figure under its name in JSON. People also read what it means.
 func (t *trial) record(name string, value any, meaning string) {
 	if number, ok := value.(float64); ok {
+		if math.IsNaN(number) || math.IsInf(number, 0) {
+			failf("%s cannot be computed, because what it is compared with was measured as 0", name)
+		}
 		value = terminal.Round(number, 3)
 	}
 	t.figures[name] = value
@@ -119,7 +124,11 @@ func (t *trial) sleep(d time.Duration) {
 // tempDir returns a new directory that lasts as long as the trial.
 func (t *trial) tempDir() string {
 	dir := get(os.MkdirTemp("", "sheaf-trial-"))
-	t.cleanup(func() { _ = os.RemoveAll(dir) })
+	t.cleanup(func() {
+		if err := fsutil.RemoveAll(dir); err != nil {
+			fmt.Fprintf(t.Stderr, "sheaf: %v\n", err)
+		}
+	})
 	return dir
 }
 

@@ -76,6 +76,9 @@ func (c *benchTrustCommand) measure(t *trial) {
 	}
 	t.record("job_seconds", timed(func() { f.asPublisher("job", "watch", id.String()) }).Seconds(), "")
 	job := f.awaitDone(time.Minute, id)
+	if job.Progress == nil {
+		failf("job %s is done, but shows no progress", id)
+	}
 	t.record("executions_per_result", float64(job.Progress.Returned)/float64(c.Tasks), "including the referee's")
 	t.record("wrong_returned", job.Progress.Wrong, "results were found to be wrong")
 	t.record("sample", job.Sample, "")
