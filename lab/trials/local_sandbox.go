@@ -3,6 +3,7 @@ package trials
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"os/exec"
 	"runtime"
 
@@ -37,6 +38,7 @@ func (s localSandbox) timeStart(args []string) {
 
 // compare alternates between a task and a command that must print the same. It reports and returns the ratio of their CPU times.
 func (s localSandbox) compare(name string, runs int, args []string, outside func() *exec.Cmd) float64 {
+	var seconds []float64 // outside
 	ratio := medianOf(runs, func() float64 {
 		o, cmd := s.run(args), outside()
 		var complaint bytes.Buffer
@@ -51,8 +53,9 @@ func (s localSandbox) compare(name string, runs int, args []string, outside func
 		if !bytes.Equal(bytes.Join(o.Contents, nil), want) {
 			failf("%s prints different output inside and outside the sandbox; it must be deterministic, and write no files", name)
 		}
+		seconds = append(seconds, figures.CPUOf(cmd).Seconds())
 		return o.CPU.Seconds() / figures.CPUOf(cmd).Seconds()
 	})
-	s.record(name, ratio, "times the CPU time outside the sandbox (median)")
+	s.record(name, ratio, fmt.Sprintf("times the %.2f s of CPU time outside the sandbox (medians)", figures.Median(seconds)))
 	return ratio
 }
