@@ -1,7 +1,9 @@
 package consensus_test
 
 import (
+	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -308,5 +310,34 @@ func TestLeaderIsLostWhileAThirdMemberIsPromoted(t *testing.T) {
 		if got := second.projects(); got != 3 {
 			t.Errorf("%s has %d projects, 3 were acknowledged", second.name, got)
 		}
+	})
+}
+
+// A fourth member joins while the third is away, and alone has the lost leader's last entry.
+func TestLeaderIsLostAfterAMemberJoinedUnseen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		defer c.stop()
+		lead := c.leader()
+		others := slices.DeleteFunc(slices.Clone(c.members), func(m *member) bool { return m == lead })
+		c.isolate(others[0])
+		fourth := newMember("node-4")
+		c.members = append(c.members, fourth)
+		c.start(fourth)
+		c.must(lead.node.AddVoter(t.Context(), fourth.name, string(fourth.name)))
+		c.propose(project(0))
+
+		c.isolate(others[1])
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if _, err := lead.node.Propose(ctx, project(1)); err == nil {
+			t.Fatal("two of four members committed an entry")
+		}
+		c.kill(lead)
+		c.connect(others[0])
+		c.connect(others[1])
+
+		c.propose(project(2))
+		c.equal()
 	})
 }

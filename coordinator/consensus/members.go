@@ -58,31 +58,39 @@ func (n *Node) AddNonvoter(ctx context.Context, node task.NodeID, address string
 	return n.add(ctx, node, address, n.raft.AddNonvoter)
 }
 
-// acceptPromoted lets raft consider a candidate that this node still lists as a non-voter. A non-voter stands only after
-// its promotion, which this node has then missed. Raft itself would deny the vote, and if the leader of two is lost just
-// after promoting a third member, the others would never elect anyone.
+// acceptPromoted lets raft consider a candidate whose promotion this node has missed: one that it lists as a non-voter,
+// or does not know although its log is longer. Raft itself would deny the vote, so if the leader is lost just after a
+// promotion, the others might never elect anyone.
 //
 // Raft uses a request's ID only to look up whether the sender is a voter, and records its vote by address, so the
-// request gets this node's own ID. It is copied, because the transport in memory shares it among its receivers.
+// request gets the ID of any voter. It is copied, because the transport in memory shares it among its receivers.
 func (n *Node) acceptPromoted(request any) any {
-	asVoter := func(id []byte) []byte {
-		servers, _ := n.Servers()
-		if s, ok := servers[task.NodeID(id)]; ok && !s.Voter {
-			return []byte(n.cfg.Node)
-		}
-		return id
-	}
 	switch r := request.(type) {
 	case *raft.RequestPreVoteRequest:
 		amended := *r
-		amended.ID = asVoter(r.ID)
+		amended.ID = n.asVoter(r.ID, r.LastLogIndex)
 		return &amended
 	case *raft.RequestVoteRequest:
 		amended := *r
-		amended.ID = asVoter(r.ID)
+		amended.ID = n.asVoter(r.ID, r.LastLogIndex)
 		return &amended
 	}
 	return request
+}
+
+// asVoter returns the ID under which raft is to see a candidate.
+func (n *Node) asVoter(id []byte, lastIndex uint64) []byte {
+	servers, _ := n.Servers() // none after a shutdown
+	candidate, known := servers[task.NodeID(id)]
+	if candidate.Voter || !known && lastIndex <= n.raft.LastIndex() {
+		return id
+	}
+	for name, s := range servers {
+		if s.Voter {
+			return []byte(name)
+		}
+	}
+	return id
 }
 
 type adding func(raft.ServerID, raft.ServerAddress, uint64, time.Duration) raft.IndexFuture
