@@ -138,6 +138,7 @@ func (s *seenTrail) note(path string, times map[task.JobID]roundTimes) bool {
 		}
 		times[l.Job] = t
 	}
-	s.bytes, s.lines = info.Size(), len(lines)
+	s.bytes = info.Size()
+	s.lines = len(lines)
 	return true
 }

@@ -144,7 +144,8 @@ func (t clientTest) untilStill(do func()) float64 {
 	for (time.Since(last) < stillFor || t.running() > 0) && time.Since(began) < 10*time.Second {
 		t.sleep(time.Millisecond)
 		if now := system.Ran(guests); now != before {
-			last, before = time.Now(), now
+			last = time.Now()
+			before = now
 		}
 	}
 	return figures.Millis(last.Sub(began))

@@ -169,7 +169,8 @@ func (h *sleeper) run(ctx context.Context, results *atomic.Int64) error {
 			held = nil
 		}
 		if len(reply.Exchange.Attempts) > 0 {
-			held, ends = &reply.Exchange.Attempts[0], time.Now().Add(h.takes)
+			held = &reply.Exchange.Attempts[0]
+			ends = time.Now().Add(h.takes)
 		}
 		pause = time.Duration(reply.Exchange.NextMillis) * time.Millisecond
 		if held != nil {
