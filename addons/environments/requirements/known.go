@@ -23,6 +23,7 @@ type Knowledge struct {
 
 	MKL           string
 	WithoutMKL    string   `toml:"without-mkl"`
+	OptionalGPU   []string `toml:"optional-gpu"`
 	LargeCompiled []string `toml:"large-compiled"`
 
 	PipNames   map[string]string `toml:"pip-names"`

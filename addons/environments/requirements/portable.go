@@ -26,6 +26,11 @@ const (
 // installerDir matches the directories from which conda, Poetry and Apple install public packages.
 var installerDir = lazyregexp.New(`_\d{10,}\b|/(conda-bld|croot|feedstock_root|tmp/build|pypoetry/artifacts|AppleInternal|BuildRoots|ci(_\w+)?)/`)
 
+// builtElsewhere reports whether a path is one in which an installer built a public package.
+func builtElsewhere(path string) bool {
+	return installerDir.MatchString(filepath.ToSlash(path)) || filepath.Base(path) == "work"
+}
+
 // withoutVariant removes a suffix such as +cu121 from a version, or from the clauses of a specifier.
 func withoutVariant(specifier string) string {
 	clauses := strings.Split(specifier, ",")
@@ -56,7 +61,8 @@ func (r *reader) omits(name string, pinned bool) bool {
 
 // add appends a requirement to a list, after adapting it to Linux without a GPU.
 func (r *reader) add(ctx context.Context, q Requirement, list *[]Requirement) error {
-	conditional := q.Source != "" && q.Marker != "" // the path may exist only on the systems that the marker selects
+	// A path may exist only on the systems that its marker selects.
+	conditional := q.Source != "" && q.Marker != "" && !builtElsewhere(q.Source)
 	if index.IsRemote(q.Source) || fsutil.Exists(q.Source) || conditional {
 		*list = append(*list, q)
 		return r.localDependencies(ctx, q.Source, q.Extras)
@@ -81,6 +87,9 @@ func (r *reader) add(ctx context.Context, q Requirement, list *[]Requirement) er
 		r.Indexes.Indexes = append(r.Indexes.Indexes, index.Index{Name: q.Index.Name, URL: q.Index.URL, Explicit: true})
 	}
 	before := q.String()
+	if q.Name == "sklearn" && strings.Contains(q.Specifier, "=0.0") || q.Name == "pil" {
+		q.Specifier = "" // these versions mean nothing for the real package
+	}
 	q.Name = cmp.Or(Known().PipNames[q.Name], q.Name)
 	q.Specifier = withoutVariant(q.Specifier)
 	if Known().GPUExtras.Has(strings.Trim(q.Extras, "[]")) && !strings.Contains(q.Extras, ",") {
@@ -96,8 +105,7 @@ func (r *reader) add(ctx context.Context, q Requirement, list *[]Requirement) er
 // replaceMissingSource handles the paths that "pip freeze" prints for packages that conda installed. Other paths are
 // errors: a public package with the name of a private project could be anything.
 func (r *reader) replaceMissingSource(q *Requirement) error {
-	builtElsewhere := installerDir.MatchString(filepath.ToSlash(q.Source)) || filepath.Base(q.Source) == "work"
-	if q.Name == "" || !builtElsewhere {
+	if q.Name == "" || !builtElsewhere(q.Source) {
 		return fmt.Errorf("%s does not exist; correct the path (relative paths start at this file's directory), or write only the name if the package is public", q.Source)
 	}
 	if parts := strings.Split(filepath.Base(q.Source), "-"); len(parts) > 2 && strings.HasSuffix(q.Source, ".whl") {

@@ -94,7 +94,7 @@ var formats = map[string]struct{ files, want []string }{
 	},
 	"parts of Anaconda": {[]string{"e.yml", "dependencies: [pycosat, mkl_fft=1.3.1]"}, []string{"conda[pycosat]", "Anaconda: mkl_fft."}},
 	"pip list":          {[]string{"r.txt", "Package Version\n------- -------\nnumpy   2.1.3\n"}, []string{"pip[numpy==2.1.3]"}},
-	"modules":           {[]string{"r.txt", "yaml\nos\nrandom\npython==3.9"}, []string{"pip[yaml]", "Python: os, random.", "python[==3.9.*]"}},
+	"modules":           {[]string{"r.txt", "sklearn==0.0\nos\nrandom\npython==3.9"}, []string{"pip[scikit-learn]", "Python: os, random.", "python[==3.9.*]"}},
 	"CUDA": {
 		[]string{"r.txt", "torch==2.5.1+cu121 --index-url https://download.pytorch.org/whl/cu121\nnvidia-cublas-cu12==12.1\ntriton\njax[cuda12]"},
 		[]string{"pip[torch==2.5.1 jax]", "indexes[]", "torch=true"},
@@ -154,6 +154,10 @@ var formats = map[string]struct{ files, want []string }{
 	"Poetry 2": {
 		[]string{"r.txt", "-e .", "pyproject.toml", "project={dependencies=['a; os_name==\"nt\"'],optional-dependencies.gpu=['b']}\ntool.poetry.dependencies={a.path='a',b.source='lab'}", "a/x", ""},
 		[]string{`pip[. a @ ./a ; os_name=="nt"]`},
+	},
+	"conda's path with a marker": {
+		[]string{"r.txt", "six @ file:///croot/six_1644875935023/work ; os_name==\"posix\""},
+		[]string{`pip[six ; os_name=="posix"]`},
 	},
 	"only settings for tools": {[]string{"pyproject.toml", "[tool.ruff]"}, []string{"pip[]", "no dependencies"}},
 	"rarer forms of PEP 508": {

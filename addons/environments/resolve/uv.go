@@ -51,7 +51,7 @@ func (r *resolver) compile(ctx context.Context, q query) ([]requirements.Package
 	}
 	command.AddFile("--constraints=", "constraints.txt", r.lines(constraints))
 	command.AddFile("--overrides=", "overrides.txt", r.lines(r.spec.Overrides))
-	command.AddFile("--excludes=", "excludes.txt", strings.Join(q.without, "\n"))
+	command.AddFile("--excludes=", "excludes.txt", strings.Join(slices.Concat(q.without, requirements.Known().OptionalGPU), "\n"))
 	command.Args = append(command.Args, r.rules.Arguments...)
 	if r.rules.NoDeps {
 		command.Args = append(command.Args, "--no-deps")
