@@ -11,6 +11,13 @@ kills() {
   "$BUILT/sheaf-lab" bench kill --rounds 3 --json | tail -n 1
 }
 
+check short demo "$NODE $AGENT $LIBRARY $HARNESS" lab/demo
+demo() {
+  need_sheaf
+  step "the README's demo, with its cheater and its leader's failure"
+  "$BUILT/sheaf" demo --json | tail -n 1
+}
+
 check long histories "$NODE $HARNESS" test:lab/histories
 histories() {
   step "histories under faults: 105 in virtual time, 4 of real processes"

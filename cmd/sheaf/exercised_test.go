@@ -39,7 +39,7 @@ func TestEveryCommandRunsInAShortScript(t *testing.T) {
 	scripts := shortScripts(t)
 	for _, leaf := range parser.Model.Leaves(true) {
 		command, _, _ := strings.Cut(leaf.FullPath(), " <")
-		if command == "sheaf demo" { // it takes two minutes of CPU time; the check browsers:under_faults runs it
+		if command == "sheaf demo" { // it has a check of its own, faults:demo
 			continue
 		}
 		typed := regexp.QuoteMeta(command) + `( |'|$)`
