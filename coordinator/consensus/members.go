@@ -58,8 +58,8 @@ func (n *Node) AddNonvoter(ctx context.Context, node task.NodeID, address string
 	return n.add(ctx, node, address, n.raft.AddNonvoter)
 }
 
-// acceptPromoted lets raft consider a candidate whose promotion this node has missed: one that it lists as a non-voter,
-// or does not know although its log is longer. Raft itself would deny the vote, so if the leader is lost just after a
+// acceptPromoted lets raft consider a candidate that this node does not list as a voter, if the candidate's log is ahead.
+// This node may then have missed its promotion. Raft itself would deny the vote, so if the leader is lost just after a
 // promotion, the others might never elect anyone.
 //
 // Raft uses a request's ID only to look up whether the sender is a voter, and records its vote by address, so the
@@ -68,21 +68,20 @@ func (n *Node) acceptPromoted(request any) any {
 	switch r := request.(type) {
 	case *raft.RequestPreVoteRequest:
 		amended := *r
-		amended.ID = n.asVoter(r.ID, r.LastLogIndex)
+		amended.ID = n.asVoter(r.ID, Position{r.LastLogTerm, r.LastLogIndex})
 		return &amended
 	case *raft.RequestVoteRequest:
 		amended := *r
-		amended.ID = n.asVoter(r.ID, r.LastLogIndex)
+		amended.ID = n.asVoter(r.ID, Position{r.LastLogTerm, r.LastLogIndex})
 		return &amended
 	}
 	return request
 }
 
 // asVoter returns the ID under which raft is to see a candidate.
-func (n *Node) asVoter(id []byte, lastIndex uint64) []byte {
+func (n *Node) asVoter(id []byte, last Position) []byte {
 	servers, _ := n.Servers() // none after a shutdown
-	candidate, known := servers[task.NodeID(id)]
-	if candidate.Voter || !known && lastIndex <= n.raft.LastIndex() {
+	if servers[task.NodeID(id)].Voter || !n.last().before(last) {
 		return id
 	}
 	for name, s := range servers {
