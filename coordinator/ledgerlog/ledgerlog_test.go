@@ -35,7 +35,7 @@ const begun = 4
 func newNode(t testing.TB) *node {
 	n := &node{t: t, s: state.New(), bundles: map[task.Digest][]byte{}}
 	n.apply(
-		&state.InitCluster{ID: task.ClusterID{7}, Secret: []byte("secret"), Operator: operator},
+		&state.InitCluster{ID: task.ClusterID{7}, Secret: []byte("secret"), Operator: operator, Version: state.Newest},
 		&state.CreateProject{Request: n.request(operator), Name: "p"},
 		&state.Publish{Request: n.request(operator), Project: "p", App: "a", Program: task.Digest{1}, Meter: 1},
 		&state.Enrol{Request: n.request(task.Key{2}), Account: task.Key{3}, AccountName: "a", HostName: "h"},
@@ -253,7 +253,7 @@ func TestChangedProofIsRefused(t *testing.T) {
 // A checkpoint of another log is called that, and not a forgery.
 func TestCheckpointOfAnotherLog(t *testing.T) {
 	one, other := newNode(t), &node{t: t, s: state.New()}
-	other.apply(&state.InitCluster{ID: task.ClusterID{8}, Secret: []byte("another"), Operator: operator})
+	other.apply(&state.InitCluster{ID: task.ClusterID{8}, Secret: []byte("another"), Operator: operator, Version: state.Newest})
 	key, err := ledgerlog.New(one, one).Key()
 	if err != nil {
 		t.Fatal(err)
