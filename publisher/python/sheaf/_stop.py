@@ -33,17 +33,14 @@ def explained(id: str, server: Sequence[str], told: Mapping[str, Any]) -> Stoppe
     view = call("job", "show", id, *server) if server else told
     if "waits_for" not in view:
         return Stopped(f"The rounds in {id} have stopped. Run them again to see why; finished rounds are reused.")
-    chain = view.get("chain", view)
-    stop = chain.get("stop", {})  # missing if the cluster runs an older release
+    stop = view.get("chain", view).get("stop", {})
     cause = stop.get("cause")
     text = printable(f"{view['waits_for']} {REMEDIES.get(cause) or view.get('helps', '')}")
     if cause in ("round_failed", "source_failed", None):
         if not server:
             jobs = sorted(map(str, Path(id).glob("steps/*/[0-9]*")))
-        elif "job" in stop:
-            jobs = [stop["job"]]
         else:
-            jobs = [round["job"] for step in chain["steps"] for round in step["rounds"]]
+            jobs = [stop["job"]] if "job" in stop else []
         if jobs:
             text = f"{text}\n\n{_failure(jobs[-1], server and [*server, SAMPLE_OFF])}".rstrip()
     error = Stopped(text)
