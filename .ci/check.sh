@@ -11,9 +11,9 @@ shopt -s extglob
 
 if [ "$1" = --list ]; then
   check() { echo "$(basename "$part" .sh) $* $part"; }
-  # The long builds start first, so that they use the time in which other checks wait.
+  # The longest checks start first, so that they use the time in which other checks wait.
   # kubernetes comes last, because it reuses the release that the part releases builds.
-  for part in $(printf '%s\n' .ci/parts/{runtimes,tests,race,releases,science,!(kubernetes),kubernetes}.sh | awk '!seen[$0]++'); do
+  for part in $(printf '%s\n' .ci/parts/{runtimes,tests,race,python,releases,science,!(kubernetes),kubernetes}.sh | awk '!seen[$0]++'); do
     [ ! -e "$part" ] || (. "$part")
   done
   exit

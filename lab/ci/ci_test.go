@@ -265,7 +265,7 @@ func TestChangesToSheafReachTheirChecks(t *testing.T) {
 		"internal/wasm/tune.go":                 "engines:agreement browsers:same_results science:runtimes",
 		"deploy/python/cpython.sh":              "runtimes:cpython -runtimes:llama releases:installing science:runtimes lint:shell",
 		"publisher/python/sheaf/_table.py":      "python:package environments:functions",
-		"cmd/sheaf/testdata/script/members.txt": "operation:backups",
+		"cmd/sheaf/testdata/script/kernels.txt": "operation:backups",
 	} {
 		for name := range strings.FieldsSeq(want) {
 			if name, spared := strings.CutPrefix(name, "-"); slices.Contains(readers[file], name) == spared {
