@@ -300,8 +300,11 @@ func TestLeaderIsLostWhileAThirdMemberIsPromoted(t *testing.T) {
 		c.equal()
 
 		c.isolate(second)
-		c.must(first.node.AddVoter(t.Context(), third.name, string(third.name)))
-		c.propose(project(1))
+		promoted := make(chan error, 1)
+		go func() { promoted <- first.node.AddVoter(t.Context(), third.name, string(third.name)) }()
+		synctest.Wait()
+		c.propose(project(1)) // if the third member has answered very fast, raft counts only its next answer
+		c.must(<-promoted)
 		c.kill(first)
 		c.connect(second)
 
