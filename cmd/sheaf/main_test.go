@@ -165,7 +165,7 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"flip": flip, "cut": cut, "jobid": jobID, "resultroot": resultRoot, "accepted": accepted, "field": field, "appears": appears,
 			"fill": fill, "atmost": atMost, "grid": grid, "says": says, "further": further, "served": served,
-			"spoil": spoil, "unbase64": unbase64,
+			"spoil": spoil, "unbase64": unbase64, "settles": settles,
 			"certificates": certificates,
 			"expand":       expandFile,
 			"walk":         walk,

@@ -67,3 +67,26 @@ func says(ts *testscript.TestScript, _ bool, args []string) {
 		time.Sleep(max(100*time.Millisecond, 2*time.Since(began))) // asking must not starve what it waits for
 	}
 }
+
+// settles is like says, for a command whose exit code changes along with what it says. It looks at both outputs.
+// The run that counts must succeed, or fail if the line begins with "!".
+func settles(ts *testscript.TestScript, fails bool, args []string) {
+	if len(args) < 2 {
+		ts.Fatalf("usage: [!] settles REGEXP COMMAND...")
+	}
+	want := regexp.MustCompile("(?m)" + args[0])
+	for end := time.Now().Add(3 * time.Minute); ; {
+		began := time.Now()
+		err := ts.Exec(args[1], args[2:]...)
+		if fails && err == nil {
+			ts.Fatalf("unexpected command success")
+		}
+		if (fails || err == nil) && want.MatchString(ts.ReadFile("stdout")+ts.ReadFile("stderr")) {
+			return
+		}
+		if time.Now().After(end) {
+			ts.Fatalf("it does not say %q; its last error: %v", args[0], err)
+		}
+		time.Sleep(max(100*time.Millisecond, min(2*time.Since(began), 2*time.Second)))
+	}
+}
