@@ -47,7 +47,7 @@ backups() {
   tests ./cmd/sheaf -run TestDisksAfterForgetting -args -forget-mb 200
 }
 
-publishing=(backup check compare older_copy rounds)
+publishing=(backup bound check compare older_copy rounds segment)
 check long stories "$OPERATOR $AGENT $(script_files "${publishing[@]}") $JOBS" test:addons/tables
 stories() {
   step "long stories of jobs"
@@ -55,10 +55,10 @@ stories() {
   tests ./cmd/sheaf -run "$(scripts "${publishing[@]}")" -args -long
 }
 
-check long partners "$OPERATOR $DESKTOP $(script_files client_partners)" go:addons/commons
+check long partners "$OPERATOR $DESKTOP $(script_files client_partners partners_operator)" go:addons/commons
 partners() {
-  step "a volunteer chooses among partners"
-  tests ./cmd/sheaf -run "$(scripts client_partners)" -args -long
+  step "volunteers and operators choose among partners"
+  tests ./cmd/sheaf -run "$(scripts client_partners partners_operator)" -args -long
 }
 
 check long boinc_client "$NODE $HARNESS" go:addons/boinc/boincapp lab/{boincjob,boinctest}

@@ -46,7 +46,7 @@ func TestEveryCommandRunsInAShortScript(t *testing.T) {
 		if leaf.Parent.DefaultCmd == leaf {
 			typed += `|` + regexp.QuoteMeta(leaf.Parent.FullPath()) + `( -|$)`
 		}
-		if !regexp.MustCompile(`(?m)^(\[\S+\] )*(exec|says|exits [356]) (.* )?(` + typed + `)`).MatchString(scripts) {
+		if !regexp.MustCompile(`(?m)^(\[\S+\] )*(exec|says|settles|exits [356]) (.* )?(` + typed + `)`).MatchString(scripts) {
 			t.Errorf("no short script runs %s", command)
 		}
 	}
