@@ -144,8 +144,9 @@ func (r *reader) pyproject(ctx context.Context, text string) error {
 	}
 	listed := p.Project.Dependencies != nil || p.Tool.Poetry.Dependencies != nil
 	computed := slices.Contains(p.Project.Dynamic, "dependencies") || fsutil.Exists(filepath.Join(dir, "setup.py")) || fsutil.Exists(filepath.Join(dir, "setup.cfg"))
+	onlyForBuilder := p.BuildSystem != nil && p.name() == "" // as with old releases of Flit
 	switch {
-	case !listed && computed || p.isPackage(text):
+	case !listed && (computed || onlyForBuilder) || p.isPackage(text):
 		r.Pip = append(r.Pip, Requirement{Name: Normalize(p.name()), Source: dir})
 	case !listed && p.Tool.Pixi != nil:
 		return errors.New("the dependencies under [tool.pixi] are not supported; " + pixiRemedy)

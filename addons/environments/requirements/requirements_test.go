@@ -159,6 +159,10 @@ var formats = map[string]struct{ files, want []string }{
 		[]string{"r.txt", "six @ file:///croot/six_1644875935023/work ; os_name==\"posix\""},
 		[]string{`pip[six ; os_name=="posix"]`},
 	},
+	"metadata that only its builder reads": {
+		[]string{"pyproject.toml", "build-system={}\ntool.flit.metadata.requires=['toml']"},
+		[]string{"pip[.]"},
+	},
 	"only settings for tools": {[]string{"pyproject.toml", "[tool.ruff]"}, []string{"pip[]", "no dependencies"}},
 	"rarer forms of PEP 508": {
 		[]string{"pyproject.toml", "project={requires-python='===3.12.1',dependencies=['a ( >=1 , <2 )','b===nightly','c>=V1 ,','d ()']}"},
