@@ -116,6 +116,7 @@ type contact struct {
 	abroad    bool // hosts of other countries are there, too
 	passed    int  // jobs that were left for cleaner power
 	keptFree  bool // the host is kept for a class without work, and takes nothing long
+	freesCore bool // a task of unknown length waits for one of the host's cores (pickInTime)
 	// What it left to others is there for it again (helpers.go).
 	returned  bool
 	onlyShort bool // see short

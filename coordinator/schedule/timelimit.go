@@ -39,6 +39,7 @@ func (j *job) duration(limit *TimeLimit) task.Millis {
 
 // pickInTime is pickFrom, unless the host would not finish the task after those that it already has. A task of unknown
 // length is worth trying on a free core: returning it unfinished costs the job nothing, and yields a measurement.
+// When it is such a task's turn, the host gets nothing further in reserve, or else no core might ever be free.
 func (c *contact) pickInTime(j *job, picked int) (Pick, task.Reason) {
 	limit := c.host.Limit
 	if limit == nil {
@@ -49,7 +50,11 @@ func (c *contact) pickInTime(j *job, picked int) (Pick, task.Reason) {
 	case takes > limit.Left:
 		limit.Skipped(j.Stage, takes)
 		return Pick{}, task.ReasonTime
-	case ahead > 0 && (takes == 0 || (ahead+1)*takes > limit.Left):
+	case ahead > 0 && (c.freesCore || (ahead+1)*takes > limit.Left):
+		return Pick{}, task.ReasonHostFull
+	case ahead > 0 && takes == 0:
+		_, why := c.pickFrom(j)
+		c.freesCore = why == task.ReasonNone
 		return Pick{}, task.ReasonHostFull
 	}
 	return c.pickFrom(j)
