@@ -88,8 +88,8 @@ func TestUploadGoesOnAfterARestart(t *testing.T) {
 	stranger := *u
 	stranger.key = ed25519.NewKeyFromSeed(bytes.Repeat([]byte{1}, ed25519.SeedSize))
 	stranger.where(0)
-	if status, _ := u.part("7", bytes.NewReader(u.blob[7:]), int64(len(u.blob)-7)); status != http.StatusTooManyRequests {
-		t.Errorf("at another byte: status %d, want 429", status)
+	if status, at := u.part("7", bytes.NewReader(u.blob[7:]), int64(len(u.blob)-7)); status != http.StatusTooManyRequests || at != first {
+		t.Errorf("at another byte: status %d and offset %d, want 429 and %d", status, at, first)
 	}
 	if status, at := u.part(strconv.Itoa(first), bytes.NewReader(u.blob[first:first+100]), 100); status != http.StatusAccepted || at != first+100 {
 		t.Errorf("a part: status %d, on at %d, want 202 and %d", status, at, first+100)

@@ -58,7 +58,7 @@ func (s *Server) resume(u *upload) (err error) {
 	length, err := s.appendPart(u, offset)
 	switch {
 	case errors.Is(err, partial.ErrOffset), errors.Is(err, partial.ErrTakenOver):
-		return answer.Later(100, "%v; the upload can continue from the current offset", err)
+		return resumeAt(u.w, length, answer.Later(100, "%v; the upload can continue from the current offset", err))
 	case errors.As(err, &refused):
 		return refused
 	case err != nil:

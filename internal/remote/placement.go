@@ -74,7 +74,7 @@ func (p *placement) failed(ctx context.Context, at protocol.Address, err error, 
 	if isRefusal(err) {
 		p.refused, pause = true, avoidRefusing
 	}
-	if p.size >= resumeFrom && p.uploads[at].reached.Load() > 0 {
+	if p.size >= resumeFrom && p.uploads[at].reached.Load() > 0 && !errors.Is(err, errRaced) {
 		level = slog.LevelWarn
 	}
 	if protocol.HasCode(err, protocol.CodeNoSpace) {
@@ -213,7 +213,7 @@ func (u *upload) persist(ctx context.Context) error {
 			}
 			since = time.Now()
 		}
-		if n == 0 {
+		if n == 0 && !errors.Is(err, errRaced) {
 			r.cfg.Logger.Warn("an upload failed; waiting for the coordinator that has the uploaded data",
 				"blob", u.digest.Short(), "to", u.at.Base, "for", patience.Round(time.Second), "error", err)
 		}

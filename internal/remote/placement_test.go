@@ -238,6 +238,32 @@ func TestLargeUploadStaysWithItsBytes(t *testing.T) {
 	}
 }
 
+// Another process sends the same blob, so the member twice tells this one to go on at another offset.
+func TestARaceBetweenUploadsIsNotLogged(t *testing.T) {
+	b, _ := content(5 << 20)
+	raced := func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(protocol.HeaderOffset, "0")
+		text(429, "application/json", `{"code":13,"error":"wrong upload offset","retry_millis":100}`)(w, r)
+	}
+	for _, rate := range []int{0, 1 << 16} { // a fast upload moves to another member, and a slow one stays
+		withTrio(t, func(c *trio) {
+			answers := 0
+			c.rate = rate
+			c.storing = func(string) http.HandlerFunc {
+				answers++
+				if answers > 2 {
+					return nil
+				}
+				return raced
+			}
+			c.upload(b)
+			if c.log.Len() > 0 {
+				t.Errorf("at rate %d, it logged:\n%s", rate, &c.log)
+			}
+		})
+	}
+}
+
 func TestAnUploadWaitsForSpaceWhileOthersSucceed(t *testing.T) {
 	withTrio(t, func(c *trio) {
 		large, fitsAt := []byte("too large"), time.Now().Add(time.Minute)

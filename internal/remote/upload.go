@@ -32,6 +32,9 @@ const (
 	longWait   = 2 * time.Second // a connection that lasts this long was not simply rejected
 )
 
+// errRaced marks a refusal that passes by itself, and is not worth logging.
+var errRaced = errors.New("another request has sent the same blob")
+
 // Opener returns the uncompressed bytes of an upload from their beginning. It is called again for each retry.
 type Opener = func() (io.ReadCloser, error)
 
@@ -115,8 +118,9 @@ func (u *upload) send(ctx context.Context) error {
 				return nil
 			}
 		}
-		if err == nil && at == 0 && u.size >= resumeFrom && u.reached.Load() == u.size && u.sendFrom(ctx, u.size, false) == nil {
-			return nil // it was stored, and only the answer was lost
+		raced := errors.Is(last, errRaced)
+		if err == nil && at == 0 && u.size >= resumeFrom && (raced || u.reached.Load() == u.size) && u.sendFrom(ctx, u.size, false) == nil {
+			return nil // it was stored, and the answer was lost or went to the other sender
 		}
 		switch {
 		case err != nil && last != nil:
@@ -129,7 +133,7 @@ func (u *upload) send(ctx context.Context) error {
 			narrow = true // a proxy may refuse the rest for its size, and hang up before that is read
 		}
 		begun = at
-		if last != nil {
+		if last != nil && !raced {
 			u.remote.cfg.Logger.Warn("an upload was interrupted; resuming it", "blob", u.digest.Short(), "to", u.at.Base,
 				"progress", fmt.Sprintf("%d of %d bytes have arrived", at, u.size), "error", last)
 		}
@@ -256,6 +260,9 @@ func (u *upload) part(ctx context.Context, content io.Reader, at, left int64) (w
 	}
 	err = refusal(u.at.Base, resp)
 	if protocol.HasCode(err, protocol.CodeOverloaded) {
+		if resp.Header.Get(protocol.HeaderOffset) != "" {
+			return false, fmt.Errorf("%w: %w", errRaced, err)
+		}
 		u.refusals++
 	}
 	if errors.Is(err, errTooWide) {
