@@ -104,6 +104,8 @@ func (c *helpCommand) Run(a *app) error {
 // meant returns a suggestion for a mistyped command line, or "".
 func meant(command *kong.Node, err error) string {
 	switch c := command.FullPath(); {
+	case c == "sheaf" && err.Error() == "unexpected argument sim", c == "sheaf bench" && strings.HasPrefix(err.Error(), "unexpected argument"):
+		return "; the simulations and most benchmarks are in sheaf-lab, a separate program"
 	case c != "sheaf job run" && c != "sheaf job submit":
 	case strings.HasPrefix(err.Error(), "unknown flag"):
 		return "; put your program's own flags last, after --"
