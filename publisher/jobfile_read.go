@@ -42,6 +42,10 @@ func (f *JobFile) parse(b []byte) []Mistake {
 	}
 	f.doubts = r.Doubts
 	f.foreign = n != nil && f.lines["program"]+f.lines["module"]+f.lines["command"]+f.lines["args"]+f.lines["split"]+f.lines["after"]+f.lines["rounds"] == 0
+	if name := filepath.Base(f.Path); (n == nil || f.foreign) && slices.Contains([]string{"pyproject.toml", "requirements.txt", "environment.yml"}, name) {
+		return []Mistake{{Text: "this is a list of packages, not a job file. A job file refers to the list, like this:\n" +
+			"  program: my-script.py\n  requirements: " + name + "\n  split: {grid: {seed: 1..10}}"}}
+	}
 	var known []Mistake
 	for _, m := range r.Mistakes() {
 		known = append(known, Mistake{Line: m.Line, Text: m.Text})

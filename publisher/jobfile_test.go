@@ -361,6 +361,19 @@ func TestJobFileNamesItsJob(t *testing.T) {
 	}
 }
 
+func TestRequirementsAreNoJobFile(t *testing.T) {
+	for name, text := range map[string]string{
+		"pyproject.toml":   "[project]\nname = 'lab'\ndependencies = ['six']\n",
+		"requirements.txt": "six==1.17.0\n",
+		"environment.yml":  "name: lab\ndependencies: [six]\n",
+	} {
+		_, err := publisher.ParseJobFile([]byte(text), name, "/home/me")
+		if err == nil || !strings.Contains(err.Error(), "requirements: "+name) {
+			t.Errorf("%s: got %v, want a job file that names it", name, err)
+		}
+	}
+}
+
 func TestDataIsNoJobFile(t *testing.T) {
 	for name, text := range map[string]string{
 		"long":  strings.Repeat("ACGTTGCA\n", publisher.MaxJobFile/8),
