@@ -207,6 +207,8 @@ func (a *assessment) presence(n Node) {
 func (a *assessment) condition(n Node) {
 	name := string(n.Name)
 	switch {
+	case a.full(n) && n.DiskFree >= 0:
+		a.add(diskFull, n.Name, name+" has no disk space left for results (its disk has "+quantity.BytesText(n.DiskFree)+" free, including the reserve)", makeRoom)
 	case a.full(n):
 		a.add(diskFull, n.Name, name+" has no disk space left for results", makeRoom)
 	case n.Spare > 0 && n.Spare < lowRoom:

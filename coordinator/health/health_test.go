@@ -92,6 +92,14 @@ func TestAssess(t *testing.T) {
 	}
 }
 
+func TestAFullNodeSaysWhatIsFree(t *testing.T) {
+	f := facts("n1", "full")
+	f.Nodes[0].DiskFree = 900 << 20
+	if h := fmt.Sprint(health.Assess(f)); !strings.Contains(h, "900.0 MiB free") {
+		t.Errorf("got %s, want the free space", h)
+	}
+}
+
 func TestRoom(t *testing.T) {
 	for nodes, want := range map[string]int64{
 		"well well full": 1 << 40, "well tight down": 50 << 20, "well full down": 0, "well full": 0, "well full kept": 0,
