@@ -35,7 +35,7 @@ _sheaf_judge() {
   case $2:$line in
   *'|| true'* | *'|| :'* | ls:*/dev/null* | cat:*/dev/null* | find:*/dev/null* | cp:*/dev/null* | mv:*/dev/null*) return 0 ;;
   esac
-  _sheaf_fail "$1" "${file##*/}, line $number: $2 failed with exit code $1. If that is harmless, add \"|| true\" to the line, and import again."
+  _sheaf_fail "$1" "${file##*/}, line $number: $2 failed with exit code $1. A task cannot see the cluster's files: if one is missing, copy it into the project, and refer to it by a relative path. If the command also fails under Slurm, and that is harmless, add \"|| true\" to the line. Then import again."
 }
 
 # _sheaf_run runs a program, and judges its status.

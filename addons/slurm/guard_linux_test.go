@@ -74,6 +74,14 @@ func TestNoFailureGoesUnnoticed(t *testing.T) {
 	}
 }
 
+func TestAMissingFileIsAdvisedFirst(t *testing.T) {
+	enter(t, programs)
+	_, failure := guarded(t, `cat "$PWD/absent"`)
+	if advice, _, _ := strings.Cut(failure, "|| true"); !strings.Contains(advice, "relative path") {
+		t.Errorf("got the failure %q, want advice on the file first", failure)
+	}
+}
+
 func TestFailuresAreSeenWhereverTheCommandStands(t *testing.T) {
 	enter(t, programs)
 	const bad = "bad failed with exit code 3"
