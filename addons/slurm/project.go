@@ -21,6 +21,7 @@ import (
 const (
 	maxFiles       = 8000 // so that their list fits in a job file
 	maxSourceBytes = 1 << 20
+	maxCodeBytes   = 8 << 20 // in all files together
 )
 
 var (
@@ -136,31 +137,44 @@ func (p *project) scan(ctx context.Context, script string, hasGit bool) error {
 		}
 		return nil
 	})
-	p.readCode(script)
-	return err
+	return cmp.Or(err, p.readCode(ctx, script))
 }
 
-// readCode reads the programs and lists of commands that the script mentions, those that they mention, and so on.
-func (p *project) readCode(script string) {
+// readCode reads the programs and lists of commands that the script mentions, those that they mention, and so on, up to
+// maxCodeBytes. A .txt file that only other .txt files name is data.
+func (p *project) readCode(ctx context.Context, script string) error {
 	byName := map[string][]string{}
 	for _, file := range p.files {
 		for _, name := range slices.Concat(captures(sourceName, file), captures(pythonModule, file)) {
 			byName[name] = append(byName[name], file)
 		}
 	}
-	p.code = map[string]string{}
+	type source struct{ ext, text string }
+	texts := map[string][]string{}
+	budget := int64(maxCodeBytes)
 	p.words = map[string]bool{}
-	for queue := []string{chatter.ReplaceAllString(script, "")}; len(queue) > 0; queue = queue[1:] {
-		modules := strings.ReplaceAll(strings.Join(captures(moduleUse, queue[0]), " "), ".", " ")
-		for _, name := range fileName.FindAllString(queue[0]+" "+modules, -1) {
+	for queue := []source{{text: chatter.ReplaceAllString(script, "")}}; len(queue) > 0 && ctx.Err() == nil; queue = queue[1:] {
+		from := queue[0]
+		modules := strings.ReplaceAll(strings.Join(captures(moduleUse, from.text), " "), ".", " ")
+		for _, name := range fileName.FindAllString(from.text+" "+modules, -1) {
 			p.words[name] = true
+			if from.ext == ".txt" && strings.EqualFold(path.Ext(name), ".txt") {
+				continue
+			}
 			for _, file := range byName[name] {
-				b, _ := fsutil.ReadRegular(p.local(file), maxSourceBytes) // a larger file is data
+				b, _ := fsutil.ReadRegular(p.local(file), min(maxSourceBytes, budget)) // a larger file is data
+				budget -= int64(len(b))
+				ext := strings.ToLower(path.Ext(file))
 				text := chatter.ReplaceAllString(string(b), "")
-				p.code[strings.ToLower(path.Ext(file))] += text + "\n"
-				queue = append(queue, text)
+				texts[ext] = append(texts[ext], text)
+				queue = append(queue, source{ext, text})
 			}
 			delete(byName, name)
 		}
 	}
+	p.code = map[string]string{}
+	for ext, all := range texts {
+		p.code[ext] = strings.Join(all, "\n") + "\n"
+	}
+	return ctx.Err()
 }

@@ -1,6 +1,7 @@
 package slurm
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -281,6 +282,41 @@ func TestPackagesAreGuessedFromTheCodeThatRuns(t *testing.T) {
 	check(t, os.WriteFile("requirements.txt", []byte("numpy"), 0o644))
 	contains(t, imported(t, ImportCommand{}, start+"python fit.py").generated["job.yaml"], "towns/requirements.txt")
 	contains(t, dependencies(start+"python fit.py | bc"), `bc python bash pip: ["-r `)
+}
+
+func TestAListsDataFilesAreInputsButNotCode(t *testing.T) {
+	enter(t, files{
+		"files.txt": "a.txt b.txt creds.json fit.py", "a.txt": "unused.R", "b.txt": "tool.pl", "fit.py": "open('b.txt')",
+		"unused.R": "", "tool.pl": "", "creds.json": "",
+	})
+	m := imported(t, ImportCommand{}, start+"./sim $(sed -n 1p files.txt)")
+	contains(t, m.project.files, "a.txt b.txt")
+	contains(t, m.Warnings, "do not get: creds.json.")
+	if code := m.project.code; code[".r"] != "" || code[".pl"] == "" {
+		t.Errorf("read %q, want what b.txt names, and not what a.txt names", code)
+	}
+}
+
+func TestReadingCodeIsBoundedAndCanBeInterrupted(t *testing.T) {
+	content := files{}
+	script := start
+	for i := range 9 {
+		name := fmt.Sprint(i, ".py")
+		content[name] = strings.Repeat("#", maxSourceBytes)
+		script += "python " + name + "\n"
+	}
+	content["8.py"] = "import numpy"
+	enter(t, content)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	p, err := findProject(ctx, script)
+	check(t, err)
+	if strings.Contains(p.code[".py"], "numpy") {
+		t.Error("a file was read after 8 MiB of others")
+	}
+	cancel()
+	_, err = findProject(ctx, script)
+	contains(t, err, "context canceled")
 }
 
 func FuzzImport(f *testing.F) {
