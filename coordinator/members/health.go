@@ -135,7 +135,9 @@ func (m *Monitor) Explain(e *protocol.Error) *protocol.Error {
 // askRegularly keeps the answers and the verdict fresh. It asks more often while work is blocked, to notice the recovery.
 func (m *Monitor) askRegularly(ctx context.Context) error {
 	for {
-		m.members.askAll(ctx, m.members.everybody())
+		for _, q := range m.members.askAll(ctx, m.members.everybody()) {
+			m.members.reportTooOld(q)
+		}
 		pause := askEvery
 		if m.assess().Blocking(protocol.AbilityResults) != nil {
 			pause = time.Second
@@ -143,6 +145,22 @@ func (m *Monitor) askRegularly(ctx context.Context) error {
 		if !pace.Sleep(ctx, pause) {
 			return nil
 		}
+	}
+}
+
+// oldestPeer is the first cluster version whose programs can run beside this one.
+const oldestPeer = 4
+
+// reportTooOld logs an error if a running member's program is from before oldestPeer. Its answer shows only that it is
+// from before version 5. The state has the exact version, once this node has applied its log.
+func (m *Members) reportTooOld(q asked) {
+	own := m.node.Status()
+	if q.err != nil || q.standing.Version != 0 || own.Commit == 0 || own.Applied < own.Commit {
+		return
+	}
+	if p := m.present(q.member.Node); p != nil && p.Knows() < oldestPeer {
+		m.log.Error("a coordinator's program is from before cluster version 4, and must not run beside this one; "+
+			"stop all nodes, upgrade sheaf on each, and then start them (docs/run/upgrading.md)", "coordinator", p.Node)
 	}
 }
 

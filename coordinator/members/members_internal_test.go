@@ -3,11 +3,14 @@ package members
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/sheafgrid/sheaf/coordinator/consensus"
 	"github.com/sheafgrid/sheaf/coordinator/state"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -52,6 +55,45 @@ func TestOldSnapshotDoesNotHideNewerAddresses(t *testing.T) {
 		}
 		if err != nil || !slices.Equal(m.others(), run.want) || !slices.Equal(id.Others, run.want) {
 			t.Fatalf("with %d entries, the node uses %v and saves %v, want %v; error: %v", run.applied, m.others(), id.Others, run.want, err)
+		}
+	}
+}
+
+// following is a node that has applied one entry.
+type following struct {
+	replayed
+	commit uint64
+}
+
+func (f following) Status() consensus.Status {
+	s := consensus.Status{Commit: f.commit}
+	s.Applied = 1
+	return s
+}
+
+func TestOnlyARunningProgramFromBeforeVersion4IsReported(t *testing.T) {
+	for name, c := range map[string]struct {
+		stored, sent uint16
+		commit       uint64
+		err          error
+		reported     bool
+	}{
+		"version 1":                      {commit: 1, reported: true},
+		"version 3":                      {stored: 3, commit: 1, reported: true},
+		"version 4":                      {stored: 4, commit: 1},
+		"upgraded, but not admitted yet": {stored: 3, sent: state.Newest, commit: 1},
+		"stopped":                        {stored: 3, commit: 1, err: errUnreachable},
+		"this node has just started":     {stored: 3},
+		"this node is replaying its log": {stored: 3, commit: 2},
+	} {
+		peer := state.Member{Node: "two", Raft: "b:8710", URL: "http://b", Version: c.stored}
+		node := following{replayed{state: state.New()}, c.commit}
+		node.state.Apply(1, []state.Command{&state.InitCluster{ID: task.ClusterID{1}}, &state.SetMember{Member: peer}})
+		var log strings.Builder
+		m := New(Config{Node: node, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		m.reportTooOld(asked{peer, standing{Version: c.sent}, c.err})
+		if strings.Contains(log.String(), "stop all nodes") != c.reported {
+			t.Errorf("%s: logged %q, want an error: %t", name, &log, c.reported)
 		}
 	}
 }

@@ -33,6 +33,8 @@ type standing struct {
 	// Digests are those of its state at entries that all nodes choose.
 	Digests []consensus.DigestAt `json:"digests,omitempty"`
 	Vitals  *Vitals              `json:"vitals,omitempty"`
+	// Version is the newest cluster version that its program supports. Programs before version 5 send none.
+	Version uint16 `json:"version,omitempty"`
 
 	// A testimony has these fields too, for a node that cannot recognize its peers yet.
 	Waits string `json:"waits,omitempty"`
@@ -44,7 +46,7 @@ func (m *Members) ownStanding() standing {
 	s := standing{
 		Node: m.id.Node, Changes: m.Changes(), Applied: m.node.Status().Applied, LastContact: -1, DiskFree: -1,
 		Copied: m.copied.Blobs.Load(), CopiedBytes: m.copied.Bytes.Load(), Digests: m.node.Digests(), Vitals: m.ownVitals(),
-		Waits: errorText(m.node.Waits()), Kept: m.node.Alarm() != nil,
+		Waits: errorText(m.node.Waits()), Kept: m.node.Alarm() != nil, Version: state.Newest,
 	}
 	if d := m.node.LastContact(); d >= 0 {
 		s.LastContact = d.Milliseconds()
