@@ -27,6 +27,9 @@ type Task struct {
 // probeTimeout bounds the test task on a slow, busy machine.
 const probeTimeout = 8 * time.Minute
 
+// maxAnswer is how many bytes of a program's output are kept. It leaves room for whatever a later version reports.
+const maxAnswer = 64 << 10
+
 var errSlow = errors.New("it did not finish in time; try again when this machine is less busy")
 
 // probe tries the files of an installation: the staged ones or the installed ones, as path chooses.
@@ -67,17 +70,19 @@ func (u *Updater) probe(ctx context.Context, parts []part, version Version, path
 	return nil
 }
 
-// run runs a program, and returns its output and the end of its standard error. dir is its working directory and its
+// run runs a program, and returns the ends of its output and standard error. dir is its working directory and its
 // cache; if dir is empty, it has the usual ones. A program that exceeds the limit fails with errSlow.
 func run(ctx context.Context, limit time.Duration, dir, program string, args ...string) (stdout, stderr []byte, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errSlow)
 	defer cancel()
 	for {
-		var out bytes.Buffer
-		var complaint lastWords
+		out := lastWords{limit: maxAnswer}
+		complaint := lastWords{limit: maxWords}
 		cmd := exec.CommandContext(ctx, program, args...)
 		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "XDG_CACHE_HOME="+dir)
+		if dir != "" {
+			cmd.Env = append(os.Environ(), "XDG_CACHE_HOME="+dir)
+		}
 		cmd.Stdout, cmd.Stderr = &out, &complaint
 		cmd.WaitDelay = time.Second
 		err := platform.RunTethered(cmd)
@@ -87,7 +92,7 @@ func run(ctx context.Context, limit time.Duration, dir, program string, args ...
 		if err != nil {
 			err = cmp.Or(context.Cause(ctx), fmt.Errorf("%w; %s", err, &complaint))
 		}
-		return bytes.TrimSpace(out.Bytes()), complaint.end, err
+		return bytes.TrimSpace(out.end), complaint.end, err
 	}
 }
 

@@ -154,7 +154,7 @@ func (t *Trial) once(ctx context.Context, path string) error {
 		return ctx.Err()
 	}
 	within, lives := cmp.Or(t.Within, healthyWithin), cmp.Or(t.Lives, staysHealthy)
-	words := &lastWords{}
+	words := &lastWords{limit: maxWords}
 	cmd := exec.Command(path, t.Args...)
 	cmd.Env = append(os.Environ(), TrialMark+"=1")
 	cmd.Stdout, cmd.Stderr = words, words
@@ -214,6 +214,8 @@ func wait(ended <-chan error, within time.Duration) bool {
 const maxWords = 600 // how much of what a program said is told, in bytes
 
 type lastWords struct {
+	limit int // in bytes
+
 	mu  sync.Mutex
 	end []byte
 }
@@ -223,7 +225,7 @@ func (w *lastWords) Write(b []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.end = append(w.end, b...)
-	w.end = w.end[max(0, len(w.end)-maxWords):]
+	w.end = w.end[max(0, len(w.end)-w.limit):]
 	return len(b), nil
 }
 
