@@ -365,7 +365,7 @@ func (f taskFile) rule(parts join.Parts) (task.Join, error) {
 
 // read returns the contents of a part, as they are joined.
 func (f taskFile) read(ctx context.Context) ([]byte, error) {
-	part := bytes.NewBuffer(make([]byte, 0, f.Size))
+	part := bytes.NewBuffer(make([]byte, 0, f.Size+bytes.MinRead)) // with less room, it doubles to read the end
 	if err := f.copy(ctx, part); err != nil {
 		return nil, err
 	}
