@@ -1,0 +1,99 @@
+package tensor
+
+import "math"
+
+// vectors is the loops in which a CPU spends its time, apart from products. The first slice of floats gives the length,
+// which is a multiple of 16. The functions of plain define what they do.
+type vectors struct {
+	rotate   func(x []float32, group int)
+	largest  func(x []float32) float32
+	level    func(levels []int8, x []float32, factor float32)
+	total    func(x []float32, factor float32) int64
+	scale    func(out []float32, sums []int32, step float32, steps []float32)
+	add      func(out, a, b []float32)
+	multiply func(out, a, b []float32, factor float32)
+	limit    func(out, x []float32)
+	powers   func(out, x []float32, top, factor float32)
+	activate func(out, x []float32, a, b float32)
+}
+
+var plain = vectors{rotate, largest, level, total, scale, add, multiply, limit, powers, activate}
+
+// rotate applies a Hadamard transform to each group. That spreads the few large values of a row over the others, which
+// would else be rounded to zero. Rotating both factors multiplies their product by the size of a group.
+func rotate(x []float32, group int) {
+	for i := 0; i < len(x); i += 4 {
+		four := x[i : i+4 : i+4]
+		a, b, c, d := four[0]+four[1], four[0]-four[1], four[2]+four[3], four[2]-four[3]
+		four[0], four[1], four[2], four[3] = a+c, b+d, a-c, b-d
+	}
+	for half := 4; half < group; half *= 2 {
+		for start := 0; start < len(x); start += 2 * half {
+			left, right := x[start:][:half], x[start+half:][:half]
+			for i := range left {
+				left[i], right[i] = left[i]+right[i], left[i]-right[i]
+			}
+		}
+	}
+}
+
+// largest returns the largest magnitude, but at least tiny.
+func largest(x []float32) float32 {
+	most := uint32(tinyBits)
+	for _, value := range x {
+		most = max(most, math.Float32bits(value)&^signBit)
+	}
+	return math.Float32frombits(most)
+}
+
+func level(levels []int8, x []float32, factor float32) {
+	for i, value := range x {
+		levels[i] = int8(nearest(mul(value, factor)))
+	}
+}
+
+// total adds the products with a factor, each cut to an integer below 2³¹.
+func total(x []float32, factor float32) (sum int64) {
+	for _, value := range x {
+		sum += int64(int32(mul(value, factor)))
+	}
+	return sum
+}
+
+// scale turns sums of levels back into floats.
+func scale(out []float32, sums []int32, step float32, steps []float32) {
+	for i := range out {
+		out[i] = mul(float32(sums[i]), mul(step, steps[i]))
+	}
+}
+
+func add(out, a, b []float32) {
+	for i := range out {
+		out[i] = a[i] + b[i]
+	}
+}
+
+func multiply(out, a, b []float32, factor float32) {
+	for i := range out {
+		out[i] = mul(mul(a[i], factor), b[i])
+	}
+}
+
+func limit(out, x []float32) {
+	for i := range out {
+		out[i] = Limit(x[i])
+	}
+}
+
+func powers(out, x []float32, top, factor float32) {
+	for i := range out {
+		out[i] = power(mul(x[i]-top, factor))
+	}
+}
+
+func activate(out, x []float32, a, b float32) {
+	for i, value := range x {
+		exponent := mul(value, a+mul(b, mul(value, value)))
+		out[i] = mul(value, reciprocal(1+power(exponent)))
+	}
+}

@@ -1,0 +1,5 @@
+package tensor
+
+import "github.com/sheafgrid/sheaf/internal/matrix"
+
+func vectorsFor(matrix.Kernels) *vectors { return &plain }
