@@ -31,6 +31,9 @@ func nearest(x float32) int32 {
 	return int32(math.Float32bits(x+shifter) - math.Float32bits(shifter))
 }
 
+// toFloat converts a sum in two halves, because not every card rounds integers of 64 bits correctly.
+func toFloat(x int64) float32 { return mul(float32(int32(x>>24)), 0x1p24) + float32(int32(x&0xffffff)) }
+
 // reciprocal refines a guess by Newton's method, because cards do not divide exactly. x must be positive.
 func reciprocal(x float32) float32 {
 	y := math.Float32frombits(0x7ef311c7 - math.Float32bits(x))
@@ -97,7 +100,7 @@ func (v *vectors) roundFinely(high, low []int8, x []float32) (step float32) {
 func (v *vectors) mean(x []float32) float32 {
 	most := v.largest(x)
 	total := v.total(x, mul(reciprocal(most), 0x1p30))
-	return mul(mul(float32(total), mul(most, 0x1p-30)), PerValue(len(x)))
+	return mul(mul(toFloat(total), mul(most, 0x1p-30)), PerValue(len(x)))
 }
 
 // PerValue returns the factor that turns the sum of n values into their mean.

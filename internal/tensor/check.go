@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"unsafe"
 )
 
 // A Checker's errors wrap one of these. They are the same on every machine.
@@ -136,8 +135,7 @@ func (o operands) fit() bool {
 		return b.Kind == Cache && a.takes(rows) && a.Kind == Floats && a.Width%b.Width == 0 && out.has(Floats, rows, a.Width) &&
 			o.Number >= 0x1p-16 && o.Number <= 0x1p8
 	case Choose:
-		ranks := Ranks(out.Width)
-		return a.has(Floats, rows, a.Width) && out.has(Floats, rows, out.Width) && out.Width%2 == 1 && ranks <= min(MaxRanks, a.Width)
+		return a.has(Floats, rows, a.Width) && out.has(Floats, rows, out.Width) && out.Width%2 == 1 && out.Width <= rankColumn+2*min(MaxRanks, a.Width)
 	}
 	return false
 }
@@ -175,7 +173,7 @@ func (o operands) dataFits(l List) bool {
 		outside := func(s Span) bool { return s.First >= s.End || int(s.End) > o.b.Rows || s.End-s.First > MaxSpan }
 		return has(2) && !slices.ContainsFunc(l.Spans(o.Op), outside)
 	case Choose:
-		return has(int(unsafe.Sizeof(Rule{})) / 4)
+		return has(RuleWords)
 	}
 	return true
 }

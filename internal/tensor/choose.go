@@ -13,9 +13,6 @@ const (
 	rankColumn  = 3
 )
 
-// Ranks returns how many of the likeliest tokens fit into an output of Choose.
-func Ranks(width int) int { return max(0, width-rankColumn) / 2 }
-
 // fullWeight is the weight of the likeliest token.
 const fullWeight = 1 << 30
 
@@ -38,7 +35,7 @@ func (d *CPU) choose(op *Op, rules []Rule) {
 		out[0] = float32(token)
 		if len(out) > 1 {
 			out[gapColumn] = Limit(logits[token] - top)
-			out[totalColumn] = mul(float32(d.total(d.shares(logits, top, math.Log2E), fullWeight)), 1.0/fullWeight)
+			out[totalColumn] = mul(toFloat(d.total(d.shares(logits, top, math.Log2E), fullWeight)), 1.0/fullWeight)
 			rank(out[rankColumn:], logits, top)
 		}
 	}

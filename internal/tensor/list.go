@@ -112,8 +112,11 @@ type Rule struct {
 	Token     uint32  // if the row has such a token, it is picked, so that it can be scored
 }
 
-// Whole stands for 1 in a Rule.
-const Whole = 1 << 24
+// Whole stands for 1 in a Rule, which has RuleWords.
+const (
+	Whole     = 1 << 24
+	RuleWords = int(unsafe.Sizeof(Rule{})) / 4
+)
 
 // Rules returns those of a checked Choose.
 func (l List) Rules(op *Op) []Rule { return view[Rule](l.Data[op.Offset:])[:op.Rows] }

@@ -1,4 +1,4 @@
-//go:build linux && (amd64 || arm64)
+//go:build (linux || windows) && (amd64 || arm64)
 
 // Package library calls the system's shared libraries without cgo.
 //
@@ -18,14 +18,14 @@ import (
 var ErrMissing = errors.New("library cannot be loaded")
 
 // Bind loads a library, and sets each field of the struct that functions points to. A field stands for the function
-// whose name is the prefix, the field's name, and its tag "suffix".
+// whose name is the prefix and the field's name.
 func Bind(name, prefix string, functions any) error {
-	handle, err := purego.Dlopen(name, purego.RTLD_NOW)
+	handle, err := open(name)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrMissing, err)
 	}
 	for field, value := range reflect.ValueOf(functions).Elem().Fields() {
-		address, err := purego.Dlsym(handle, prefix+field.Name+field.Tag.Get("suffix"))
+		address, err := find(handle, prefix+field.Name)
 		if err != nil {
 			return fmt.Errorf("%s is too old; install a newer driver: %w", name, err)
 		}

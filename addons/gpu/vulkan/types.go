@@ -1,4 +1,4 @@
-//go:build linux && (amd64 || arm64)
+//go:build (linux || windows) && (amd64 || arm64)
 
 package vulkan
 
@@ -29,11 +29,13 @@ type (
 	}
 	physicalDeviceProperties2 struct {
 		header
-		apiVersion uint32
-		_          [3]uint32
-		deviceType uint32
-		name       [256]byte
-		_          [548]byte
+		apiVersion   uint32
+		_            [3]uint32
+		deviceType   uint32
+		name         [256]byte
+		_            [236]byte
+		sharedMemory uint32
+		_            [308]byte
 	}
 	physicalDeviceDriverProperties struct {
 		header
@@ -43,26 +45,57 @@ type (
 	}
 	physicalDeviceFloatControlsProperties struct {
 		header
-		_                                  [2]uint32
-		signedZeroInfNanPreserve           widths
-		denormPreserve, _, roundingModeRTE widths
-		_                                  widths
+		_             [12]uint32
+		roundsNearest uint32 // in 32 bits
+		_             [4]uint32
 	}
-	widths                 struct{ _, float32, float64 uint32 }
-	physicalDeviceFeatures struct {
-		_             [39]uint32
-		shaderFloat64 uint32
-		_             [15]uint32
+	physicalDeviceSubgroupProperties struct {
+		header
+		size, _, operations, _ uint32
 	}
 	physicalDeviceMemoryProperties struct {
 		typeCount uint32
-		types     [32]struct{ flags, _ uint32 }
+		types     [32]struct{ flags, heap uint32 }
 		_         uint32
-		_         [16][2]uint64
+		heaps     [16]struct{ size, _ uint64 }
+	}
+	extensionProperties struct {
+		name [256]byte
+		_    uint32
+	}
+	cooperativeMatrixProperties struct {
+		header
+		size              [3]uint32 // M, N and K
+		types             [4]uint32 // of A, B, C and the result
+		saturating, scope uint32
 	}
 	queueFamilyProperties struct {
 		flags uint32
 		_     [5]uint32
+	}
+
+	physicalDeviceFeatures struct {
+		_           [40]uint32
+		shaderInt64 uint32
+		_           [14]uint32
+	}
+	physicalDeviceVulkan12Features struct {
+		header
+		_, _, storageBuffer8BitAccess, _, _, _, _, _, shaderInt8 uint32
+		_                                                        [29]uint32
+		bufferDeviceAddress, _, _, vulkanMemoryModel             uint32
+		_                                                        [5]uint32
+	}
+	physicalDeviceVulkan13Features struct {
+		header
+		_                                         [7]uint32
+		subgroupSizeControl, computeFullSubgroups uint32
+		_                                         [4]uint32
+		shaderIntegerDotProduct, maintenance4     uint32
+	}
+	physicalDeviceCooperativeMatrixFeatures struct {
+		header
+		cooperativeMatrix, _ uint32
 	}
 	deviceQueueCreateInfo struct {
 		header
@@ -71,10 +104,12 @@ type (
 	}
 	deviceCreateInfo struct {
 		header
-		_, queueCount uint32
-		queues        *deviceQueueCreateInfo
-		_             [4]uintptr
-		features      *physicalDeviceFeatures
+		_, queueCount  uint32
+		queues         *deviceQueueCreateInfo
+		_              [2]uintptr
+		extensionCount uint32
+		extensions     **byte
+		features       *physicalDeviceFeatures
 	}
 
 	bufferCreateInfo struct {
@@ -83,6 +118,10 @@ type (
 		size     uint64
 		usage, _ uint32
 		_        [2]uintptr
+	}
+	bufferDeviceAddressInfo struct {
+		header
+		buffer handle
 	}
 	memoryRequirements struct {
 		size, _  uint64
@@ -93,66 +132,49 @@ type (
 		size      uint64
 		typeIndex uint32
 	}
+	memoryAllocateFlagsInfo struct {
+		header
+		flags, _ uint32
+	}
 	bufferCopy    struct{ from, to, size uint64 }
 	memoryBarrier struct {
 		header
 		sourceAccess, destinationAccess uint32
 	}
 
-	descriptorSetLayoutBinding struct {
-		binding, descriptorType, count, stages uint32
-		_                                      uintptr
-	}
-	descriptorSetLayoutCreateInfo struct {
-		header
-		_, count uint32
-		bindings *descriptorSetLayoutBinding
-	}
-	descriptorPoolSize       struct{ descriptorType, count uint32 }
-	descriptorPoolCreateInfo struct {
-		header
-		_, maxSets, sizeCount uint32
-		sizes                 *descriptorPoolSize
-	}
-	descriptorSetAllocateInfo struct {
-		header
-		pool    handle
-		count   uint32
-		layouts *handle
-	}
-	descriptorBufferInfo struct {
-		buffer       handle
-		offset, size uint64
-	}
-	writeDescriptorSet struct {
-		header
-		set                               handle
-		binding, _, count, descriptorType uint32
-		_                                 uintptr
-		buffers                           *descriptorBufferInfo
-		_                                 uintptr
-	}
-
 	pushConstantRange        struct{ stages, _, size uint32 }
 	pipelineLayoutCreateInfo struct {
 		header
-		_, setCount uint32
-		sets        *handle
-		rangeCount  uint32
-		ranges      *pushConstantRange
+		_          [2]uintptr
+		rangeCount uint32
+		ranges     *pushConstantRange
 	}
 	shaderModuleCreateInfo struct {
 		header
 		_    uint32
 		size uintptr
-		code *uint32
+		code *byte
+	}
+	specializationMapEntry struct {
+		id, offset uint32
+		size       uintptr
+	}
+	specializationInfo struct {
+		count   uint32
+		entries *specializationMapEntry
+		size    uintptr
+		data    *uint32
+	}
+	requiredSubgroupSizeCreateInfo struct {
+		header
+		size uint32
 	}
 	pipelineShaderStageCreateInfo struct {
 		header
-		_, stage uint32
-		module   handle
-		name     *byte
-		_        uintptr
+		flags, stage uint32
+		module       handle
+		name         *byte
+		constants    *specializationInfo
 	}
 	computePipelineCreateInfo struct {
 		header
@@ -176,6 +198,10 @@ type (
 		flags uint32
 		_     uintptr
 	}
+	fenceCreateInfo struct {
+		header
+		flags uint32
+	}
 	submitInfo struct {
 		header
 		_        [3]uintptr
@@ -187,84 +213,98 @@ type (
 
 // Values of VkStructureType.
 const (
-	isApplicationInfo                       = 0
-	isInstanceCreateInfo                    = 1
-	isDeviceQueueCreateInfo                 = 2
-	isDeviceCreateInfo                      = 3
-	isSubmitInfo                            = 4
-	isMemoryAllocateInfo                    = 5
-	isBufferCreateInfo                      = 12
-	isShaderModuleCreateInfo                = 16
-	isPipelineShaderStageCreateInfo         = 18
-	isComputePipelineCreateInfo             = 29
-	isPipelineLayoutCreateInfo              = 30
-	isDescriptorSetLayoutCreateInfo         = 32
-	isDescriptorPoolCreateInfo              = 33
-	isDescriptorSetAllocateInfo             = 34
-	isWriteDescriptorSet                    = 35
-	isCommandPoolCreateInfo                 = 39
-	isCommandBufferAllocateInfo             = 40
-	isCommandBufferBeginInfo                = 42
-	isMemoryBarrier                         = 46
-	isPhysicalDeviceProperties2             = 1000059001
-	isPhysicalDeviceDriverProperties        = 1000196000
-	isPhysicalDeviceFloatControlsProperties = 1000197000
+	isApplicationInfo                         = 0
+	isInstanceCreateInfo                      = 1
+	isDeviceQueueCreateInfo                   = 2
+	isDeviceCreateInfo                        = 3
+	isSubmitInfo                              = 4
+	isMemoryAllocateInfo                      = 5
+	isFenceCreateInfo                         = 8
+	isBufferCreateInfo                        = 12
+	isShaderModuleCreateInfo                  = 16
+	isPipelineShaderStageCreateInfo           = 18
+	isComputePipelineCreateInfo               = 29
+	isPipelineLayoutCreateInfo                = 30
+	isCommandPoolCreateInfo                   = 39
+	isCommandBufferAllocateInfo               = 40
+	isCommandBufferBeginInfo                  = 42
+	isMemoryBarrier                           = 46
+	isPhysicalDeviceVulkan12Features          = 51
+	isPhysicalDeviceVulkan13Features          = 53
+	isPhysicalDeviceProperties2               = 1000059001
+	isMemoryAllocateFlagsInfo                 = 1000060000
+	isPhysicalDeviceSubgroupProperties        = 1000094000
+	isPhysicalDeviceDriverProperties          = 1000196000
+	isPhysicalDeviceFloatControlsProperties   = 1000197000
+	isRequiredSubgroupSizeCreateInfo          = 1000225001
+	isBufferDeviceAddressInfo                 = 1000244001
+	isPhysicalDeviceCooperativeMatrixFeatures = 1000506000
+	isCooperativeMatrixProperties             = 1000506001
 )
 
 // Other constants of the header.
 const (
-	version12 = 1<<22 | 2<<12
+	version13 = 1<<22 | 3<<12
 
-	deviceIntegrated, deviceCPU                        = 1, 4
-	queueGraphics, queueCompute                        = 0x1, 0x2
-	memoryDeviceLocal, memoryHostVisible               = 0x1, 0x2
-	memoryHostCoherent, memoryHostCached               = 0x4, 0x8
-	usageTransfer, usageStorage                        = 0x1 | 0x2, 0x20
-	stageComputeShader, stageTransfer, stageHost       = 0x800, 0x1000, 0x4000
-	accessShaderRead, accessShaderWrite                = 0x20, 0x40
-	accessTransferRead, accessTransferWrite            = 0x800, 0x1000
-	accessHostRead                                     = 0x2000
-	descriptorStorageBuffer                            = 7
-	shaderCompute, bindCompute                         = 0x20, 1
-	poolResetsBuffers, commandsSubmittedOnce           = 0x2, 0x1
-	errorInitializationFailed, errorIncompatibleDriver = -3, -9
+	deviceIntegrated, deviceCPU                  = 1, 4
+	subgroupArithmetic, subgroupShuffle          = 0x4, 0x10
+	componentInt8, componentInt32, scopeSubgroup = 3, 5, 3
+	queueGraphics, queueCompute                  = 0x1, 0x2
+	memoryDeviceLocal, memoryHostVisible         = 0x1, 0x2
+	memoryHostCoherent, memoryHostCached         = 0x4, 0x8
+	usageTransfer, usageStorage, usageAddress    = 0x1 | 0x2, 0x20, 0x20000
+	allocateAddress, fullSubgroups               = 0x2, 0x2
+	stageComputeShader, stageTransfer, stageHost = 0x800, 0x1000, 0x4000
+	accessRead, accessWrite                      = 0x8000, 0x10000
+	shaderCompute, bindCompute                   = 0x20, 1
+	poolResetsBuffers, commandsSubmittedOnce     = 0x2, 0x1
+	fenceSignaled                                = 0x1
+
+	timeout                                         = 2
+	errorOutOfHostMemory, errorOutOfDeviceMemory    = -1, -2
+	errorInitializationFailed, errorDeviceLost      = -3, -4
+	errorFeatureNotPresent, errorIncompatibleDriver = -8, -9
 )
 
-// functions are those of libvulkan that are needed. An allocator, a cache or a fence is always 0.
+// functions are those of the loader that are needed. An allocator or a cache is always 0.
 type functions struct {
 	CreateInstance                         func(info *instanceCreateInfo, allocator uintptr, instance *handle) result
+	GetInstanceProcAddr                    func(instance handle, name string) uintptr
 	EnumeratePhysicalDevices               func(instance handle, count *uint32, devices *handle) result
+	EnumerateDeviceExtensionProperties     func(device handle, layer uintptr, count *uint32, extensions *extensionProperties) result
 	GetPhysicalDeviceProperties2           func(device handle, properties *physicalDeviceProperties2)
-	GetPhysicalDeviceFeatures              func(device handle, features *physicalDeviceFeatures)
 	GetPhysicalDeviceMemoryProperties      func(device handle, properties *physicalDeviceMemoryProperties)
 	GetPhysicalDeviceQueueFamilyProperties func(device handle, count *uint32, families *queueFamilyProperties)
 	CreateDevice                           func(physical handle, info *deviceCreateInfo, allocator uintptr, device *handle) result
 	GetDeviceQueue                         func(device handle, family, index uint32, queue *handle)
 
 	CreateBuffer                func(device handle, info *bufferCreateInfo, allocator uintptr, buffer *handle) result
+	DestroyBuffer               func(device, buffer handle, allocator uintptr)
 	GetBufferMemoryRequirements func(device, buffer handle, requirements *memoryRequirements)
+	GetBufferDeviceAddress      func(device handle, info *bufferDeviceAddressInfo) uint64
 	AllocateMemory              func(device handle, info *memoryAllocateInfo, allocator uintptr, memory *handle) result
+	FreeMemory                  func(device, memory handle, allocator uintptr)
 	BindBufferMemory            func(device, buffer, memory handle, offset uint64) result
 	MapMemory                   func(device, memory handle, offset, size uint64, flags uint32, data **byte) result
 
-	CreateDescriptorSetLayout func(device handle, info *descriptorSetLayoutCreateInfo, allocator uintptr, layout *handle) result
-	CreateDescriptorPool      func(device handle, info *descriptorPoolCreateInfo, allocator uintptr, pool *handle) result
-	AllocateDescriptorSets    func(device handle, info *descriptorSetAllocateInfo, sets *handle) result
-	UpdateDescriptorSets      func(device handle, count uint32, writes *writeDescriptorSet, copyCount uint32, copies uintptr)
-	CreatePipelineLayout      func(device handle, info *pipelineLayoutCreateInfo, allocator uintptr, layout *handle) result
-	CreateShaderModule        func(device handle, info *shaderModuleCreateInfo, allocator uintptr, module *handle) result
-	CreateComputePipelines    func(device, cache handle, count uint32, infos *computePipelineCreateInfo, allocator uintptr, pipelines *handle) result
+	CreatePipelineLayout   func(device handle, info *pipelineLayoutCreateInfo, allocator uintptr, layout *handle) result
+	CreateShaderModule     func(device handle, info *shaderModuleCreateInfo, allocator uintptr, module *handle) result
+	DestroyShaderModule    func(device, module handle, allocator uintptr)
+	CreateComputePipelines func(device, cache handle, count uint32, infos *computePipelineCreateInfo, allocator uintptr, pipelines *handle) result
 
 	CreateCommandPool      func(device handle, info *commandPoolCreateInfo, allocator uintptr, pool *handle) result
 	AllocateCommandBuffers func(device handle, info *commandBufferAllocateInfo, commands *handle) result
 	BeginCommandBuffer     func(commands handle, info *commandBufferBeginInfo) result
 	CmdCopyBuffer          func(commands, from, to handle, count uint32, regions *bufferCopy)
+	CmdFillBuffer          func(commands, buffer handle, offset, size uint64, word uint32)
 	CmdPipelineBarrier     func(commands handle, source, destination, flags, count uint32, barriers *memoryBarrier, bufferCount, buffers, imageCount, images uintptr)
 	CmdBindPipeline        func(commands handle, point uint32, pipeline handle)
-	CmdBindDescriptorSets  func(commands handle, point uint32, layout handle, first, count uint32, sets *handle, offsetCount, offsets uintptr)
-	CmdPushConstants       func(commands, layout handle, stages, offset, size uint32, values *[2]uint32)
+	CmdPushConstants       func(commands, layout handle, stages, offset, size uint32, values *arguments)
 	CmdDispatch            func(commands handle, x, y, z uint32)
 	EndCommandBuffer       func(commands handle) result
 	QueueSubmit            func(queue handle, count uint32, submits *submitInfo, fence handle) result
-	QueueWaitIdle          func(queue handle) result
+
+	CreateFence   func(device handle, info *fenceCreateInfo, allocator uintptr, fence *handle) result
+	ResetFences   func(device handle, count uint32, fences *handle) result
+	WaitForFences func(device handle, count uint32, fences *handle, all uint32, nanoseconds uint64) result
 }

@@ -1,46 +1,51 @@
-//go:build linux && (amd64 || arm64)
+//go:build (linux || windows) && (amd64 || arm64)
 
-// Package vulkan computes blocks on the cards of any Vulkan 1.2 driver.
+// Package vulkan runs lists of tensor operations on the cards of any Vulkan 1.3 driver, with the bits of tensor.CPU.
 //
-// It runs int8 on every card, and floats only where the driver promises to round to nearest and to keep subnormals,
-// signed zeros, infinities and NaNs. It starts no goroutine, and frees nothing: a device lasts as long as its process.
+// An Adapter is a card as its driver lists it. Opening one gives a Card, which lasts as long as the process, and keeps
+// weights from one Task to the next. The package starts no goroutine, and only one at a time may use a Card or its tasks.
+//
+// The shaders are in the directory shaders, and addons/gpu/kernels.sh compiles them. They check no bounds, so a
+// tensor.Checker must have accepted every list.
 package vulkan
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
-	"strings"
+	"runtime"
+	"slices"
 	"unsafe"
 
-	"golang.org/x/sys/unix"
+	"github.com/ebitengine/purego"
 
-	"github.com/sheafgrid/sheaf/addons/gpu"
-	"github.com/sheafgrid/sheaf/addons/gpu/driver"
 	"github.com/sheafgrid/sheaf/addons/gpu/library"
-	"github.com/sheafgrid/sheaf/internal/matrix"
 )
 
-// API is the machine's Vulkan. Cards must be called before Open.
-type API struct {
-	// TryFloats lets a card in software compute floats without promising to keep subnormals. The self-test decides.
-	TryFloats bool
+// Adapter is what a driver says of a card.
+type Adapter struct {
+	Name, Driver string
+	Software     bool   // a CPU plays it, as with lavapipe
+	Integrated   bool   // it shares the CPU's memory
+	Memory       uint64 // bytes
+	Refusal      string // why it cannot be opened, if that is known
 
-	vk    functions
-	cards []card
+	vk           *functions
+	physical     handle
+	memoryTypes  physicalDeviceMemoryProperties
+	subgroup     uint32    // threads
+	sharedMemory uint32    // bytes for a work group
+	unit         [3]uint32 // the M, N and K of its matrix units, or zeros
 }
 
-// card is what a driver says of a physical device.
-type card struct {
-	gpu.Card
-	handle     handle
-	ownMemory  bool // it does not share the processor's
-	hasFloat64 bool
-	floats     physicalDeviceFloatControlsProperties
-}
-
-// Cards lists the devices of Vulkan 1.2 and later.
-func (a *API) Cards() (cards []gpu.Card, err error) {
-	if err := library.Bind("libvulkan.so.1", "vk", &a.vk); errors.Is(err, library.ErrMissing) {
+// Adapters lists the machine's cards. A machine without a driver has none, which is no error.
+func Adapters() ([]Adapter, error) {
+	vk, loader := new(functions), "libvulkan.so.1"
+	if runtime.GOOS == "windows" {
+		loader = "vulkan-1.dll"
+	}
+	err := library.Bind(loader, "vk", vk)
+	if errors.Is(err, library.ErrMissing) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -48,10 +53,10 @@ func (a *API) Cards() (cards []gpu.Card, err error) {
 	var instance handle
 	var devices [16]handle
 	count := uint32(len(devices))
-	application := applicationInfo{header: header{kind: isApplicationInfo}, apiVersion: version12}
-	r := a.vk.CreateInstance(&instanceCreateInfo{header: header{kind: isInstanceCreateInfo}, application: &application}, 0, &instance)
+	application := applicationInfo{header: header{kind: isApplicationInfo}, apiVersion: version13}
+	r := vk.CreateInstance(&instanceCreateInfo{header: header{kind: isInstanceCreateInfo}, application: &application}, 0, &instance)
 	if r == 0 {
-		r = a.vk.EnumeratePhysicalDevices(instance, &count, &devices[0])
+		r = vk.EnumeratePhysicalDevices(instance, &count, &devices[0])
 	}
 	if r == errorIncompatibleDriver || r == errorInitializationFailed {
 		return nil, nil // no driver is installed, or none has a card
@@ -59,80 +64,99 @@ func (a *API) Cards() (cards []gpu.Card, err error) {
 	if err := r.to("list the GPUs"); err != nil {
 		return nil, err
 	}
-	for _, device := range devices[:count] {
-		if c, ok := a.describe(device); ok {
-			a.cards, cards = append(a.cards, c), append(cards, c.Card)
-		}
+	adapters := make([]Adapter, count)
+	for i := range adapters {
+		adapters[i] = Adapter{vk: vk, physical: devices[i]}
+		adapters[i].describe(instance)
 	}
-	return cards, nil
+	return adapters, nil
 }
 
-func (a *API) describe(device handle) (c card, ok bool) {
+func (a *Adapter) describe(instance handle) {
 	properties := physicalDeviceProperties2{header: header{kind: isPhysicalDeviceProperties2}}
-	if a.vk.GetPhysicalDeviceProperties2(device, &properties); properties.apiVersion < version12 {
-		return c, false // it would not know the chain that follows
+	a.vk.GetPhysicalDeviceProperties2(a.physical, &properties)
+	a.Name = text(properties.name[:])
+	a.Software = properties.deviceType == deviceCPU
+	a.Integrated = properties.deviceType == deviceIntegrated
+	if properties.apiVersion < version13 {
+		a.Refusal = "its driver lacks Vulkan 1.3; install a newer one"
+		return
 	}
-	floats := physicalDeviceFloatControlsProperties{header: header{kind: isPhysicalDeviceFloatControlsProperties}}
-	about := physicalDeviceDriverProperties{header: header{isPhysicalDeviceDriverProperties, unsafe.Pointer(&floats)}}
-	properties.next = unsafe.Pointer(&about)
-	a.vk.GetPhysicalDeviceProperties2(device, &properties)
-	var features physicalDeviceFeatures
-	a.vk.GetPhysicalDeviceFeatures(device, &features)
+	subgroup := physicalDeviceSubgroupProperties{header: header{kind: isPhysicalDeviceSubgroupProperties}}
+	floats := physicalDeviceFloatControlsProperties{header: header{isPhysicalDeviceFloatControlsProperties, unsafe.Pointer(&subgroup)}}
+	driver := physicalDeviceDriverProperties{header: header{isPhysicalDeviceDriverProperties, unsafe.Pointer(&floats)}}
+	properties.next = unsafe.Pointer(&driver)
+	a.vk.GetPhysicalDeviceProperties2(a.physical, &properties)
+	a.vk.GetPhysicalDeviceMemoryProperties(a.physical, &a.memoryTypes)
 
-	c = card{handle: device, hasFloat64: features.shaderFloat64 != 0, floats: floats}
-	c.Name, c.Software = unix.ByteSliceToString(properties.name[:]), properties.deviceType == deviceCPU
-	c.Driver = fmt.Sprintf("Vulkan, %s %s", unix.ByteSliceToString(about.name[:]), unix.ByteSliceToString(about.info[:]))
-	c.ownMemory = !c.Software && properties.deviceType != deviceIntegrated
-	return c, true
-}
-
-// Open opens one of Cards.
-func (a *API) Open(index int) (driver.Device, error) {
-	d := &device{vk: &a.vk, card: a.cards[index], tryFloats: a.TryFloats && a.cards[index].Software}
-	for _, step := range []func() error{d.open, d.makeBuffers, d.bindBuffers} {
-		if err := step(); err != nil {
-			return nil, err
+	a.Driver = fmt.Sprintf("Vulkan, %s %s", text(driver.name[:]), text(driver.info[:]))
+	a.subgroup = subgroup.size
+	a.sharedMemory = properties.sharedMemory
+	a.unit = a.matrixUnit(instance)
+	for _, t := range a.memoryTypes.types[:a.memoryTypes.typeCount] {
+		if t.flags&memoryDeviceLocal != 0 {
+			a.Memory = max(a.Memory, a.memoryTypes.heaps[t.heap].size)
 		}
 	}
-	return d, nil
+	const needed = subgroupArithmetic | subgroupShuffle
+	switch {
+	case floats.roundsNearest == 0:
+		a.Refusal = "its driver does not promise to round to the nearest number"
+	case subgroup.size < 8 || subgroup.size > 64 || subgroup.operations&needed != needed:
+		a.Refusal = "it lacks subgroups of 8 to 64 threads that can add and shuffle"
+	}
 }
 
-// refusal says why a card cannot compute a type exactly, if so.
-func (c *card) refusal(t matrix.Type, tryFloats bool) error {
-	if t == matrix.Int8 {
-		return nil
+const matrixExtension = "VK_KHR_cooperative_matrix"
+
+// matrixUnit returns the largest shape in which the card multiplies matrices of bytes.
+func (a *Adapter) matrixUnit(instance handle) (unit [3]uint32) {
+	extensions := make([]extensionProperties, 1024)
+	count := uint32(len(extensions))
+	listed := a.vk.EnumerateDeviceExtensionProperties(a.physical, 0, &count, &extensions[0]) >= 0
+	address := a.vk.GetInstanceProcAddr(instance, "vkGetPhysicalDeviceCooperativeMatrixPropertiesKHR")
+	if !listed || address == 0 || !slices.ContainsFunc(extensions, func(e extensionProperties) bool { return text(e.name[:]) == matrixExtension }) {
+		return unit
 	}
-	if t == matrix.Float64 && !c.hasFloat64 {
-		return errors.New("it does not support 64-bit floats")
-	}
-	var lacks []string
-	need := func(w widths, what string) {
-		if t == matrix.Float32 && w.float32 == 0 || t == matrix.Float64 && w.float64 == 0 {
-			lacks = append(lacks, what)
+	var list func(device handle, count *uint32, shapes *cooperativeMatrixProperties) result
+	purego.RegisterFunc(&list, address)
+	shapes := slices.Repeat([]cooperativeMatrixProperties{{header: header{kind: isCooperativeMatrixProperties}}}, 256)
+	count = uint32(len(shapes))
+	list(a.physical, &count, &shapes[0]) // after an error, no shape fits
+	for _, s := range shapes {
+		fits := s.types == [4]uint32{componentInt8, componentInt8, componentInt32, componentInt32} && s.saturating == 0 && s.scope == scopeSubgroup
+		if fits && s.size[0]*s.size[1]*s.size[2] > unit[0]*unit[1]*unit[2] {
+			unit = s.size
 		}
 	}
-	need(c.floats.roundingModeRTE, "round to nearest")
-	need(c.floats.signedZeroInfNanPreserve, "preserve signed zeros, infinities and NaNs")
-	if !tryFloats {
-		need(c.floats.denormPreserve, "preserve subnormal numbers")
-	}
-	if len(lacks) > 0 {
-		return errors.New("its driver is not guaranteed to " + strings.Join(lacks, ", or to "))
-	}
-	return nil
+	return unit
 }
+
+func text(b []byte) string {
+	b, _, _ = bytes.Cut(b, []byte{0})
+	return string(b)
+}
+
+// ErrFull means that the card has no room for a task's tensors. The card can still be used for other tasks.
+var ErrFull = errors.New("there is not enough GPU memory")
 
 // result is a VkResult. Errors are below 0.
 type result int32
 
-// to is the error of a call that was to do something.
+// to returns the error of a call that was to do something.
 func (r result) to(do string) error {
-	if r >= 0 {
+	why := fmt.Errorf("error %d", r)
+	switch {
+	case r == timeout:
+		why = errors.New("the GPU did not respond")
+	case r >= 0:
 		return nil
+	case r == errorOutOfHostMemory || r == errorOutOfDeviceMemory:
+		why = ErrFull
+	case r == errorDeviceLost:
+		why = errors.New("the GPU was reset or removed")
+	case r == errorFeatureNotPresent:
+		why = errors.New("it lacks integers of 8 or 64 bits")
 	}
-	why, known := map[result]string{-1: "out of system memory", -2: "out of GPU memory", -4: "the GPU was reset or removed"}[r]
-	if !known {
-		why = fmt.Sprint("error ", int32(r))
-	}
-	return fmt.Errorf("the Vulkan driver could not %s: %s", do, why)
+	return fmt.Errorf("the Vulkan driver could not %s: %w", do, why)
 }
