@@ -5,7 +5,7 @@ ggml := llama.cpp/ggml/src
 SHEAF ?= sheaf
 
 flags := -msimd128 -ffp-contract=off -ffile-prefix-map=$(recipe)= -DNDEBUG -D_GNU_SOURCE -DGGML_USE_CPU -DGGML_SCHED_MAX_COPIES=1 \
-	-I$(recipe)include -I$(recipe)../../task/matmul \
+	-I$(recipe)include -I$(recipe)../../task/matmul -I$(recipe)../../task/tensors \
 	$(addprefix -isystem ,$(ggml) $(ggml)/ggml-cpu $(addprefix llama.cpp/,include common src ggml/include vendor))
 
 # Arithmetic is compiled for speed, and everything else for size.

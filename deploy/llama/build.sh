@@ -8,7 +8,7 @@
 set -eu
 
 if [ "${1-}" = --packages ]; then
-	echo clang-19 lld-19 llvm-19 wasi-libc libclang-rt-19-dev-wasm32 libc++-19-dev-wasm32 libc++abi-19-dev-wasm32 make curl
+	echo clang-19 lld-19 llvm-19 wasi-libc libclang-rt-19-dev-wasm32 libc++-19-dev-wasm32 libc++abi-19-dev-wasm32 make patch curl
 	exit
 fi
 
@@ -21,7 +21,7 @@ recipe=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 sheaf=$(realpath "$(command -v "${SHEAF:-sheaf}")")
 
 # Upstream's objects take minutes to compile, so they are kept for as long as nothing changes that affects them.
-inputs=$(cd "$recipe" && find build.sh Makefile include ../../publisher/toolchain/toolchain.go ../../publisher/toolchain/support -type f | LC_ALL=C sort | xargs cat | sha256sum)
+inputs=$(cd "$recipe" && find build.sh Makefile large-files.patch include ../../publisher/toolchain/toolchain.go ../../publisher/toolchain/support -type f | LC_ALL=C sort | xargs cat | sha256sum)
 work=${XDG_CACHE_HOME:-$HOME/.cache}/sheaf/llama/$(echo "$inputs" | cut -c 1-16)
 mkdir -p "$work"
 cd "$work"
@@ -33,12 +33,13 @@ if [ ! -d llama.cpp ]; then
 	echo "$checksum  source.tar.gz" | sha256sum --check --quiet >&2
 	mkdir -p unpacked
 	tar -xzf source.tar.gz -C unpacked --strip-components=2 "$release/vendor/llama.cpp"
+	patch --quiet -d unpacked/llama.cpp -p1 <"$recipe/large-files.patch" >&2
 	mv unpacked/llama.cpp .
 	rm -r source.tar.gz unpacked
 fi
 
 # Another checkout's sources may be older than the objects, and yet differ.
-own=$(cat "$recipe"/src/* "$recipe/../../task/matmul/matmul.h" | sha256sum)
+own=$(cat "$recipe"/src/* "$recipe/../../task/matmul/matmul.h" "$recipe/../../task/tensors/tensors.h" | sha256sum)
 [ "$own" = "$(cat own.sum 2>/dev/null)" ] || rm -f ./*.cpp.o
 echo "$own" >own.sum
 

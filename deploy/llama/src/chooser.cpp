@@ -29,7 +29,8 @@ llama_token likeliest_token(const float *x, size_t n)
 Chooser::Chooser(const Model &model, const Sampling &sampling, uint32_t seed) : vocabulary(model.vocabulary)
 {
 	bool penalizes = sampling.frequency_penalty != 0 || sampling.presence_penalty != 0;
-	if (sampling.temperature == 0 && !penalizes && sampling.biases.empty() && sampling.grammar.empty())
+	adjusts = penalizes || !sampling.biases.empty();
+	if (sampling.temperature == 0 && !adjusts && sampling.grammar.empty())
 		return;
 	if (!sampling.grammar.empty())
 		grammar.reset(llama_sampler_init_grammar(model.vocab, sampling.grammar.c_str(), "root"));
@@ -71,11 +72,20 @@ bool Chooser::allows(llama_token token)
 	return only.logit != -INFINITY;
 }
 
-llama_token Chooser::choose(const float *logits)
+bool Chooser::adopt(llama_token token)
+{
+	if (adjusts || (grammar && !allows(token)))
+		return false;
+	if (grammar)
+		llama_sampler_accept(grammar.get(), token);
+	return true;
+}
+
+llama_token Chooser::choose(const float *logits, bool refused)
 {
 	if (!chain)
 		return likeliest_token(logits, vocabulary);
-	llama_token token = sample(logits, false);
+	llama_token token = sample(logits, refused && !adjusts);
 	if (grammar) {
 		if (!allows(token)) // checking one token is far cheaper than checking all of them, and it is usually allowed
 			token = sample(logits, true);
@@ -85,6 +95,16 @@ llama_token Chooser::choose(const float *logits)
 	}
 	llama_sampler_accept(chain.get(), token);
 	return token;
+}
+
+sheaf_rule rule_for(const Sampling &sampling, uint32_t seed, size_t position)
+{
+	uint64_t x = (uint64_t{seed} << 32 | position) + 0x9e3779b97f4a7c15; // SplitMix64
+	x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9;
+	x = (x ^ x >> 27) * 0x94d049bb133111eb;
+	auto part = [](float fraction) { return static_cast<uint32_t>(fraction * static_cast<float>(SHEAF_WHOLE)); };
+	float sharpness = sampling.temperature > 0 ? static_cast<float>(M_LOG2E) / sampling.temperature : 0;
+	return {sharpness, static_cast<uint32_t>(std::max(sampling.top_k, 0)), part(sampling.top_p), part(sampling.min_p), static_cast<uint32_t>(x >> 40), UINT32_MAX};
 }
 
 Score score(const float *logits, int vocabulary, llama_token chosen, size_t likeliest)

@@ -2,11 +2,9 @@
 
 #include "digest.h"
 
-#include <array>
 #include <cmath>
 #include <cstdio>
 #include <cstring>
-#include <fstream>
 #include <stdexcept>
 
 namespace {
@@ -50,10 +48,9 @@ void compress(std::array<uint32_t, 8> &state, const char *block)
 
 } // namespace
 
-std::string sha256_of(const std::string &path)
+Digest sha256_of(std::istream &in)
 {
 	auto state = fractions<8>(std::sqrt);
-	std::ifstream in(path, std::ios::binary);
 	std::string chunk(1 << 20, '\0');
 	for (uint64_t size = 0; in;) {
 		in.read(chunk.data(), static_cast<std::streamsize>(chunk.size()));
@@ -70,8 +67,16 @@ std::string sha256_of(const std::string &path)
 	}
 	if (!in.eof())
 		throw std::runtime_error("the model cannot be read");
+	Digest digest{};
+	for (size_t i = 0; i < digest.size(); i++)
+		digest[i] = state[i / 4] >> (24 - 8 * (i % 4));
+	return digest;
+}
+
+std::string hexadecimal(const Digest &digest)
+{
 	char text[65];
-	for (size_t i = 0; i < state.size(); i++)
-		std::snprintf(text + 8 * i, 9, "%08x", state[i]);
+	for (size_t i = 0; i < digest.size(); i++)
+		std::snprintf(text + 2 * i, 3, "%02x", digest[i]);
 	return text;
 }

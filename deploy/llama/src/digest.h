@@ -1,6 +1,11 @@
 #pragma once
 
+#include <array>
+#include <cstdint>
+#include <istream>
 #include <string>
 
-// sha256_of returns a file's SHA-256 digest in hexadecimal.
-std::string sha256_of(const std::string &path);
+using Digest = std::array<uint8_t, 32>;
+
+Digest sha256_of(std::istream &in);
+std::string hexadecimal(const Digest &digest);

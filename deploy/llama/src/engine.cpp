@@ -1,14 +1,13 @@
-// Sequences are computed in groups, each of which starts with an empty cache. No cell is reused within a group, so every
-// sequence lies in the cache in the order of its positions. If the cache fills up, the unfinished sequences start again in
-// the next group, with what they have generated as part of their prompts. That gives the same bits.
+// A sequence starts as soon as the cache has room for its expected length. If it outgrows that room, it waits and starts
+// again, with what it has generated as part of its prompt. That gives the same bits.
 
 #include "engine.h"
 
 #include <algorithm>
 #include <cmath>
 #include <deque>
+#include <map>
 #include <numeric>
-#include <stdexcept>
 
 #include "chooser.h"
 
@@ -18,7 +17,8 @@ struct Work {
 	Request *request;
 	Sequence *sequence;
 	std::optional<Chooser> chooser;
-	size_t fed = 0; // its tokens that are in the cache
+	size_t room = 0; // for its tokens in the cache
+	size_t fed = 0;  // those that are there
 
 	bool finished() const { return sequence->finish_reason != nullptr || !request->error.empty(); }
 
@@ -27,6 +27,15 @@ struct Work {
 	{
 		bool unscored = request->echo && request->logprobs >= 0 && position >= sequence->scores.size();
 		return unscored || position + 1 == sequence->tokens.size();
+	}
+
+	// rule says how the token that follows a position is chosen, or which it is.
+	sheaf_rule rule(size_t position) const
+	{
+		sheaf_rule r = rule_for(request->sampling, sequence->seed, position);
+		if (position + 1 < sequence->tokens.size())
+			r.token = sequence->tokens[position + 1];
+		return r;
 	}
 };
 
@@ -40,97 +49,107 @@ bool cut_at_stop(std::string &text, size_t added, const std::vector<std::string>
 	return end != std::string::npos;
 }
 
-// take uses the logits that follow a position: to score the next token of the prompt, or to generate one.
-void take(const Model &model, Work &w, size_t position, const float *logits)
+void append(const Model &model, const Request &r, Sequence &s, llama_token token)
+{
+	s.tokens.push_back(token);
+	bool ends = llama_vocab_is_eog(model.vocab, token);
+	std::string piece = ends ? "" : model.piece(token, !r.sampling.grammar.empty()); // a grammar reads special tokens as text
+	s.text += piece;
+	if (ends || cut_at_stop(s.text, piece.size(), r.stop))
+		s.finish_reason = "stop";
+}
+
+// take uses the output that follows a position: to score the next token of the prompt, or to generate one. It fetches the
+// logits only if the network's own choice will not do.
+void take(const Model &model, Work &w, size_t position, size_t output)
 {
 	const Request &r = *w.request;
 	Sequence &s = *w.sequence;
+	std::optional<Choice> choice = model.network->choice(output);
+	const float *logits = choice ? nullptr : model.network->logits(output);
 	if (position + 1 == s.tokens.size() && s.tokens.size() < s.limit) {
 		if (!w.chooser)
 			w.chooser.emplace(model, r.sampling, s.seed);
-		llama_token token = w.chooser->choose(logits);
+		if (choice && !w.chooser->adopt(choice->token))
+			logits = model.network->logits(output);
+		llama_token token = choice && logits == nullptr ? choice->token : w.chooser->choose(logits, choice.has_value());
 		if (token == LLAMA_TOKEN_NULL) {
 			w.request->error = "no answer can satisfy the schema";
 			return;
 		}
-		s.tokens.push_back(token);
-		bool ends = llama_vocab_is_eog(model.vocab, token);
-		std::string piece = ends ? "" : model.piece(token, !r.sampling.grammar.empty()); // a grammar reads special tokens as text
-		s.text += piece;
-		if (ends || cut_at_stop(s.text, piece.size(), r.stop))
-			s.finish_reason = "stop";
+		append(model, r, s, token);
 	}
-	if (r.logprobs >= 0 && position + 1 < s.tokens.size())
-		s.scores.push_back(score(logits, model.vocabulary, s.tokens[position + 1], r.logprobs));
+	if (r.logprobs >= 0 && position + 1 < s.tokens.size()) {
+		s.scores.push_back(choice && logits == nullptr ? choice->score : score(logits, model.vocabulary, s.tokens[position + 1], r.logprobs));
+		s.scores.back().likeliest.resize(std::min(r.logprobs, model.vocabulary));
+	}
 	if (!w.finished() && position + 2 >= s.limit)
 		s.finish_reason = "length";
 }
 
-void take_embedding(const Model &model, Sequence &s, llama_seq_id id)
+void take_embedding(const Model &model, Sequence &s, size_t output)
 {
-	const float *values = llama_get_embeddings_seq(model.context.get(), id);
-	s.embedding.assign(values, values + llama_model_n_embd_out(model.weights.get()));
-	double length = std::sqrt(std::inner_product(s.embedding.begin(), s.embedding.end(), values, 0.0));
+	s.embedding = model.network->embedding(output);
+	double length = std::sqrt(std::inner_product(s.embedding.begin(), s.embedding.end(), s.embedding.begin(), 0.0));
 	for (float &x : s.embedding)
 		x = length > 0 ? static_cast<float>(x / length) : 0;
 	s.finish_reason = "stop";
 }
 
-// step computes one batch of the group's tokens, and returns their number, which is at most room.
-size_t step(Model &model, std::vector<Work> &group, size_t room)
+// next_batch takes as many of the tokens that are not in the cache as fit.
+Batch next_batch(const Model &model, std::map<size_t, Work> &running)
 {
-	struct Output {
-		llama_seq_id id;
-		size_t position;
-		int index;
-	};
-	std::vector<Output> outputs;
-	llama_context *context = model.context.get();
-	llama_batch_ext_ptr batch(llama_batch_ext_init(context));
-	size_t count = 0;
-	room = std::min<size_t>(room, llama_n_batch(context));
-	for (llama_seq_id id = 0; id < static_cast<llama_seq_id>(group.size()); id++)
-		for (Work &w = group[id]; !w.finished() && w.fed < w.sequence->tokens.size() && count < room && outputs.size() < model.outputs; w.fed++, count++) {
-			auto position = static_cast<llama_pos>(w.fed);
-			int index = llama_batch_ext_add_token(batch.get(), id, w.sequence->tokens[w.fed]);
-			llama_batch_ext_set_pos(batch.get(), index, &position);
-			llama_batch_ext_set_output_logits(batch.get(), index, model.embeds || w.wants(w.fed));
-			if (w.wants(w.fed))
-				outputs.push_back({id, w.fed, index});
+	const Network &network = *model.network;
+	Batch batch;
+	for (auto &[place, w] : running) {
+		const Tokens &tokens = w.sequence->tokens;
+		if (model.embeds && batch.tokens.size() + tokens.size() > network.batch_tokens)
+			continue;
+		for (; w.fed < tokens.size() && batch.tokens.size() < network.batch_tokens && batch.outputs.size() < network.batch_outputs; w.fed++) {
+			if (w.wants(w.fed)) {
+				batch.outputs.push_back({batch.tokens.size(), w.rule(w.fed)});
+				batch.scored = batch.scored || w.request->logprobs >= 0;
+			}
+			batch.tokens.push_back({tokens[w.fed], place, w.fed, tokens.size()});
 		}
-	if (count > 0 && llama_process(context, LLAMA_PROCESS_TYPE_DECODE, batch.get()) != 0)
-		throw std::runtime_error("the model failed to compute a batch; if it ran out of memory, raise the limit with --memory");
-	for (const Output &output : outputs) {
-		Work &w = group[output.id];
-		if (model.embeds)
-			take_embedding(model, *w.sequence, output.id);
-		else if (!w.finished())
-			take(model, w, output.position, llama_get_logits_ith(context, output.index));
 	}
-	return count;
+	return batch;
 }
 
-// expected_length trusts a modest max_tokens. Otherwise it triples an answer's room each time that it starts again.
+void step(const Model &model, std::map<size_t, Work> &running)
+{
+	Batch batch = next_batch(model, running);
+	model.network->compute(batch);
+	for (size_t output = 0; output < batch.outputs.size(); output++) {
+		const Batch::Token &token = batch.tokens[batch.outputs[output].token];
+		Work &w = running.at(token.place);
+		if (model.embeds)
+			take_embedding(model, *w.sequence, output);
+		else if (!w.finished())
+			take(model, w, token.position, output);
+	}
+}
+
+void admit(Network &network, std::deque<Work> &waiting, std::map<size_t, Work> &running)
+{
+	for (; !waiting.empty(); waiting.pop_front()) {
+		Work &w = waiting.front();
+		w.room = expected_length(*w.sequence);
+		w.fed = 0;
+		std::optional<size_t> place = network.admit(w.room);
+		if (!place)
+			return;
+		running.emplace(*place, std::move(w));
+	}
+}
+
+} // namespace
+
 size_t expected_length(const Sequence &s)
 {
 	constexpr size_t modest = 128;
 	return std::min(s.limit, s.tokens.size() + std::max(modest, 2 * (s.tokens.size() - s.prompt)));
 }
-
-std::vector<Work> next_group(const Model &model, std::deque<Work> &waiting)
-{
-	std::vector<Work> group;
-	for (size_t reserved = 0; !waiting.empty() && group.size() < llama_n_seq_max(model.context.get()); waiting.pop_front()) {
-		const Sequence &s = *waiting.front().sequence;
-		reserved += expected_length(s);
-		if (reserved > model.cells)
-			break;
-		group.push_back(std::move(waiting.front()));
-	}
-	return group;
-}
-
-} // namespace
 
 void compute(Model &model, std::vector<Request> &requests)
 {
@@ -138,13 +157,20 @@ void compute(Model &model, std::vector<Request> &requests)
 	for (Request &r : requests)
 		for (Sequence &s : r.sequences)
 			waiting.push_back({&r, &s, std::nullopt});
-	while (!waiting.empty()) {
-		std::vector<Work> group = next_group(model, waiting);
-		llama_memory_clear(llama_get_memory(model.context.get()), false);
-		for (size_t room = model.cells; size_t count = step(model, group, room);)
-			room -= count;
-		for (auto w = group.rbegin(); w != group.rend(); ++w)
-			if (!w->finished())
-				waiting.emplace_front(std::move(*w)).fed = 0;
+	std::map<size_t, Work> running; // by place
+	while (!waiting.empty() || !running.empty()) {
+		admit(*model.network, waiting, running);
+		step(model, running);
+		for (auto next = running.begin(); next != running.end();) {
+			auto &[place, w] = *next;
+			if (!w.finished() && w.sequence->tokens.size() <= w.room) {
+				++next;
+				continue;
+			}
+			model.network->dismiss(place);
+			if (!w.finished())
+				waiting.push_front(std::move(w));
+			next = running.erase(next);
+		}
 	}
 }

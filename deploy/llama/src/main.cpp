@@ -1,6 +1,7 @@
 // llama.wasm answers a file of requests in OpenAI's batch format with a GGUF model. It finds both among the task's inputs,
 // and writes answers.jsonl, with one line for each request. See docs/reference/llama.md.
 
+#include <algorithm>
 #include <cstdio>
 #include <dirent.h>
 #include <fstream>
@@ -26,13 +27,26 @@ void find_files(const std::string &path, const std::string &ending, std::vector<
 			find_files(path + "/" + entry->d_name, ending, found);
 }
 
-std::string only_input(const std::string &ending, const std::string &remedy)
+// inputs returns those with an ending, in the order of their names.
+std::vector<std::string> inputs(const std::string &ending, size_t most, const std::string &remedy)
 {
 	std::vector<std::string> found;
 	find_files("/in", ending, found);
-	if (found.size() != 1)
+	if (found.empty() || found.size() > most)
 		throw std::runtime_error("expected one " + ending + " file among the inputs, but found " + std::to_string(found.size()) + "; " + remedy);
-	return found[0];
+	std::sort(found.begin(), found.end());
+	return found;
+}
+
+std::string requests_path() { return inputs(".jsonl", 1, "name the requests with --split")[0]; }
+
+Model find_model(std::optional<uint64_t> tensor_memory)
+{
+	llama_log_set([](ggml_log_level level, const char *text, void *) { std::fputs(level == GGML_LOG_LEVEL_ERROR ? text : "", stderr); }, nullptr);
+	llama_backend_init();
+	if (const char *limit = std::getenv("SHEAF_TENSOR_MEMORY"))
+		tensor_memory = std::strtoull(limit, nullptr, 10);
+	return {inputs(".gguf", SIZE_MAX, "name the model with --model or --input"), tensor_memory};
 }
 
 bool is_blank(const std::string &line)
@@ -42,8 +56,8 @@ bool is_blank(const std::string &line)
 
 void answer_all()
 {
-	std::ifstream in(only_input(".jsonl", "name the requests with --split"));
-	Model model(only_input(".gguf", "name the model with --model or --input"));
+	std::ifstream in(requests_path());
+	Model model = find_model(0);
 	std::ofstream out("/out/answers.jsonl");
 	size_t answered = 0, refused = 0;
 	for (std::string line; in;) {
@@ -66,24 +80,39 @@ void answer_all()
 }
 
 // check_all warns if any of the first requests would be refused, and computes nothing. It fails if it finds no good request.
+// For a model on tensors, it prints the figures from which Sheaf derives the job's limits.
 void check_all()
 {
-	std::ifstream in(only_input(".jsonl", "name the requests with --split"));
-	Model model(only_input(".gguf", "name the model with --model or --input"));
+	std::ifstream in(requests_path());
+	Model model = find_model(std::nullopt);
 	size_t read = 0, refused = 0, bytes = 0;
+	uint64_t tokens = 0, most_tokens = 0;
 	std::string first;
 	for (std::string line; (bytes < checked_bytes || refused == read) && std::getline(in, line);) {
 		if (is_blank(line))
 			continue;
 		read++;
 		bytes += line.size();
-		if (Request request = read_request(model, line); !request.error.empty() && refused++ == 0)
+		Request request = read_request(model, line);
+		if (!request.error.empty() && refused++ == 0)
 			first = "request " + std::to_string(read) + ": " + request.error;
+		uint64_t limits = 0;
+		for (const Sequence &s : request.sequences) {
+			tokens += expected_length(s);
+			limits += s.limit;
+		}
+		most_tokens = std::max(most_tokens, limits);
 	}
 	if (refused > 0 && refused == read) // Sheaf knows this message by its first words
 		throw std::runtime_error("every request would fail, such as " + first);
 	if (refused > 0)
 		std::fprintf(stderr, "llama.wasm: %zu of the first %zu requests will get an error instead of an answer, such as %s\n", refused, read, first.c_str());
+	if (const std::optional<Needs> &needs = model.needs) {
+		common_json figures = {{"tensors", needs->usual_memory}, {"least", needs->least_memory}, {"stored", model.files.bytes}, {"longest", model.longest},
+				       {"load_work", needs->load_work}, {"token_work", needs->token_work}, {"most_token_work", needs->most_token_work},
+				       {"requests", read - refused}, {"tokens", tokens}, {"most_tokens", most_tokens}};
+		std::puts(figures.dump().c_str());
+	}
 }
 
 } // namespace

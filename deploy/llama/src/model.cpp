@@ -1,16 +1,14 @@
 #include "model.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <stdexcept>
 
-#include "digest.h"
 #include "jinja/lexer.h"
 #include "jinja/parser.h"
 
 namespace {
 
-constexpr size_t cache_bytes = 192 << 20, logit_bytes = 48 << 20, batch_tokens = 512, most_sequences = 128;
+constexpr uint64_t most_bytes_in_sandbox = 2ULL << 30;
 
 std::string setting(const llama_model *model, const std::string &key)
 {
@@ -19,75 +17,47 @@ std::string setting(const llama_model *model, const std::string &key)
 	return value;
 }
 
-// cache_cells returns how many tokens have room in the cache.
-size_t cache_cells(const llama_model *model)
-{
-	auto head = [&](const char *key) {
-		size_t size = std::atoi(setting(model, setting(model, "general.architecture") + key).c_str());
-		return size > 0 ? size : llama_model_n_embd(model) / std::max(1, llama_model_n_head(model));
-	};
-	size_t per_token = sizeof(ggml_fp16_t) * (head(".attention.key_length") + head(".attention.value_length")) * llama_model_n_head_kv(model) * llama_model_n_layer(model);
-	return std::clamp<size_t>(cache_bytes / std::max<size_t>(1, per_token), 2048, 16384) / 256 * 256;
-}
-
-// name_of hashes the file itself, so that no setting can make an answer claim other weights.
-std::string name_of(const llama_model *model, const std::string &path)
-{
-	std::string name = setting(model, "general.name");
-	return (name.empty() ? setting(model, "general.architecture") : name) + "@sha256:" + sha256_of(path);
-}
-
 } // namespace
 
-Model::Model(const std::string &path)
+Model::Model(const std::vector<std::string> &paths, std::optional<uint64_t> tensor_memory) : files(paths)
 {
-	llama_log_set([](ggml_log_level level, const char *text, void *) { std::fputs(level == GGML_LOG_LEVEL_ERROR ? text : "", stderr); }, nullptr);
-	llama_backend_init();
-	weights.reset(llama_model_load_from_file(path.c_str(), llama_model_default_params()));
+	try {
+		check_coverage(files);
+		if (tensor_memory == 0)
+			throw Uncovered("the task has no limits.tensors");
+		load(false);
+		Program program = translate(weights.get(), files, embeds);
+		needs = needs_of(program, files.bytes);
+		network = on_tensors(std::move(program), tensor_memory.value_or(needs->usual_memory));
+	} catch (const Uncovered &why) {
+		if (files.bytes > most_bytes_in_sandbox)
+			throw std::runtime_error(std::string("the model can have at most 2 GiB, because ") + why.what() +
+						 "; choose a smaller one, or a Llama, Mistral, Qwen 2.5, Qwen 3 or Gemma 3 with Q8_0 or Q4_K_M weights");
+		load(true);
+		network = in_sandbox(weights.get(), embeds, tokenize("It was late in the evening when they came to the", true));
+	}
+	longest = network->longest;
+
+	// The digest is that of the files themselves, so that no setting can make an answer claim other weights.
+	name = setting(weights.get(), "general.name");
+	name = (name.empty() ? files.architecture : name) + "@sha256:" + files.digest();
+}
+
+void Model::load(bool with_weights)
+{
+	llama_model_params params = llama_model_default_params();
+	params.no_alloc = !with_weights;
+	weights.reset();
+	weights.reset(llama_model_load_from_file(files.paths[0].c_str(), params));
 	const llama_model *model = weights.get();
 	if (model == nullptr)
-		throw std::runtime_error("the model cannot be loaded, for the reason above; it must be a complete GGUF file, of an architecture that this llama.cpp knows, and fit into the memory limit");
-	std::string pooling = setting(model, setting(model, "general.architecture") + ".pooling_type");
+		throw std::runtime_error(unloadable);
+	std::string pooling = setting(model, files.architecture + ".pooling_type");
 	embeds = pooling == "1" || pooling == "2" || pooling == "3"; // the mean, the first token or the last
 	if (llama_model_is_diffusion(model) || (!embeds && (pooling == "4" || llama_model_has_encoder(model))))
 		throw std::runtime_error("only embedding models and decoders are supported, not rerankers, encoder-decoders or diffusion models");
-	name = name_of(model, path);
 	vocab = llama_model_get_vocab(model);
 	vocabulary = llama_vocab_n_tokens(vocab);
-
-	size_t trained = llama_model_n_ctx_train(model);
-	cells = embeds ? std::clamp<size_t>(trained, batch_tokens, 2048) : cache_cells(model);
-	longest = trained > 0 ? std::min(trained, cells) : cells;
-	outputs = embeds ? cells : std::clamp<size_t>(logit_bytes / sizeof(float) / vocabulary, 16, most_sequences);
-
-	llama_context_params params = llama_context_default_params();
-	params.n_ctx = cells;
-	params.n_batch = params.n_ubatch = embeds ? cells : batch_tokens; // an embedding needs its whole text at once
-	params.n_seq_max = llama_model_is_recurrent(model) || llama_model_is_hybrid(model) ? 8 : std::min(outputs, most_sequences);
-	params.n_outputs_max = outputs;
-	params.n_threads = params.n_threads_batch = 1;
-	params.flash_attn_type = LLAMA_FLASH_ATTN_TYPE_ENABLED;
-	params.embeddings = embeds;
-	params.kv_unified = params.swa_full = params.no_perf = true;
-	context.reset(llama_init_from_model(weights.get(), params));
-	if (!context)
-		throw std::runtime_error("there is not enough memory for the model's cache; raise the limit with --memory");
-	if (!embeds && !llama_get_causal_attn(context.get()))
-		throw std::runtime_error("the model is an encoder, but its file does not say how to pool its embeddings");
-	if (!embeds)
-		warm_up();
-}
-
-// warm_up computes a first batch that does not depend on the requests, since multiply_logits keeps its result.
-void Model::warm_up()
-{
-	Tokens tokens = tokenize("It was late in the evening when they came to the", true);
-	llama_batch_ext_ptr batch(llama_batch_ext_init(context.get()));
-	for (llama_pos i = 0; i < static_cast<llama_pos>(tokens.size()); i++)
-		llama_batch_ext_set_pos(batch.get(), llama_batch_ext_add_token(batch.get(), 0, tokens[i]), &i);
-	llama_batch_ext_set_output_logits(batch.get(), static_cast<int>(tokens.size()) - 1, true);
-	if (llama_process(context.get(), LLAMA_PROCESS_TYPE_DECODE, batch.get()) != 0)
-		throw std::runtime_error("the model cannot compute; if it ran out of memory, raise the limit with --memory");
 }
 
 Tokens Model::tokenize(const std::string &text, bool add_special) const

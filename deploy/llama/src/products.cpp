@@ -214,7 +214,7 @@ void add_multiple(float *to, const float *from, float factor, size_t n)
 
 // In some models, the last layer's outputs all point in much the same direction, and are so long that rounding would drown
 // out their differences. So that direction is multiplied exactly, once, and only the rest of each token is rounded. It
-// comes from the first batch, which is always the same: see Model::warm_up.
+// comes from the first batch, which is always the same: see in_sandbox.
 void multiply_logits(const ggml_tensor *node)
 {
 	static std::vector<float> direction, its_logits, rests, shares;

@@ -6,12 +6,6 @@
 
 #include "model.h"
 
-// Score is the log-probability of a token at some position, and those of the likeliest tokens there.
-struct Score {
-	float chosen = 0;
-	std::vector<std::pair<llama_token, float>> likeliest;
-};
-
 // Sequence is one choice of a completion, or one text to embed.
 struct Sequence {
 	Tokens tokens;     // the prompt, and then what has been generated
