@@ -50,6 +50,9 @@ func inverseRoot(x float32) float32 {
 	return y
 }
 
+// terms are the coefficients of the Taylor series of 2ˣ, the highest first.
+var terms = [...]float32{0.0013333558, 0.0096181291, 0.0555041087, 0.2402265070, 0.6931471806, 1}
+
 // power returns 2ˣ, but zero below 2⁻⁴⁰ and at most 2⁴⁰.
 func power(x float32) float32 {
 	if x < -40 {
@@ -58,11 +61,10 @@ func power(x float32) float32 {
 	x = min(x, 40)
 	whole := nearest(x)
 	rest := x - float32(whole)
-	series := mul(0.0013333558, rest) + 0.0096181291
-	series = mul(series, rest) + 0.0555041087
-	series = mul(series, rest) + 0.2402265070
-	series = mul(series, rest) + 0.6931471806
-	series = mul(series, rest) + 1
+	series := terms[0]
+	for _, term := range terms[1:] {
+		series = mul(series, rest) + term
+	}
 	return math.Float32frombits(math.Float32bits(series) + uint32(whole<<23))
 }
 

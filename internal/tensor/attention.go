@@ -63,7 +63,7 @@ func (t *tensor) block(head, cell int) block {
 func (d *CPU) store(op *Op, cells []uint32) {
 	cache, keys, values := d.tensors[op.Out], d.tensors[op.A], d.tensors[op.B]
 	size := cache.Head
-	x, levels := sized(&d.row, size), sized(&d.attention.queries, 2*size)
+	x, levels := sized(&d.row, size), sized(&d.rounded, 2*size)
 	for r, cell := range cells {
 		for head := range cache.Width / size {
 			b, place := cache.block(head, int(cell)), int(cell%Block)
@@ -148,12 +148,10 @@ func (d *CPU) weigh(b block, first int) {
 		from := min(max(int(q.span.First)-first, 0), Block)
 		to := min(max(int(q.span.End)-first, 0), Block)
 		d.scale(x, sums[i*Block:], q.step, b.keySteps)
+		hide(x[:from])
+		hide(x[to:])
 		before := q.top
-		for _, score := range x[from:to] {
-			if score > q.top {
-				q.top = score
-			}
-		}
+		q.top = max(before, d.highest(x))
 		d.powers(x, x, q.top, 1)
 		clear(x[:from])
 		clear(x[to:])
@@ -161,6 +159,12 @@ func (d *CPU) weigh(b block, first int) {
 		q.total = mul(q.total, q.fade) + float32(d.total(x, 0x1p24))
 		d.multiply(x, x, b.valueSteps, 1)
 		q.weightStep = d.roundPlainly(weights[i*Block:], x)
+	}
+}
+
+func hide(scores []float32) {
+	for i := range scores {
+		scores[i] = unseen
 	}
 }
 

@@ -19,34 +19,29 @@ const fullWeight = 1 << 30
 func (d *CPU) choose(op *Op, rules []Rule) {
 	for r, rule := range rules {
 		out, logits := d.tensors[op.Out].row(r), d.tensors[op.A].row(r)
-		token := 0
-		for i, logit := range logits {
-			if logit > logits[token] {
-				token = i
-			}
-		}
-		top, sharpness := logits[token], Limit(rule.Sharpness)
+		padded := sized(&d.other, wholeParts(len(logits)))
+		hide(padded[copy(padded, logits):])
+		top, sharpness, token := d.highest(padded), Limit(rule.Sharpness), int(rule.Token)
 		switch {
-		case int(rule.Token) < len(logits):
-			token = int(rule.Token)
+		case token < len(logits):
 		case sharpness > 0:
-			token = d.draw(d.shares(logits, top, sharpness), rule)
+			token = d.draw(d.shares(padded, top, sharpness), rule)
+		default:
+			token = slices.Index(logits, top)
 		}
 		out[0] = float32(token)
 		if len(out) > 1 {
 			out[gapColumn] = Limit(logits[token] - top)
-			out[totalColumn] = mul(toFloat(d.total(d.shares(logits, top, math.Log2E), fullWeight)), 1.0/fullWeight)
+			out[totalColumn] = mul(toFloat(d.total(d.shares(padded, top, math.Log2E), fullWeight)), 1.0/fullWeight)
 			rank(out[rankColumn:], logits, top)
 		}
 	}
 }
 
-// shares returns each token's probability relative to the likeliest, followed by zeros up to a multiple of 16.
+// shares returns each token's probability relative to the likeliest.
 func (d *CPU) shares(logits []float32, top, sharpness float32) []float32 {
-	x := sized(&d.row, (len(logits)+15)&^15)
-	copy(x, logits)
-	d.powers(x, x, top, sharpness)
-	clear(x[len(logits):])
+	x := sized(&d.row, len(logits))
+	d.powers(x, logits, top, sharpness)
 	return x
 }
 

@@ -9,7 +9,7 @@ import (
 
 // CPU is the reference device. It computes on the calling goroutine, and allocates little beyond the tensors.
 type CPU struct {
-	*vectors
+	decoder
 	product func(matrix.Product)
 	files   []io.ReaderAt
 	tensors []*tensor // by handle
@@ -18,6 +18,7 @@ type CPU struct {
 	row, other []float32 // scratch
 	sums       []int32
 	stored     []byte
+	rounded    []int8
 	attention  attention
 	ranked     []uint32
 }
@@ -34,7 +35,7 @@ type tensor struct {
 // NewCPU returns a device without tensors, which loads them from the given files.
 func NewCPU(kernels matrix.Kernels, files []io.ReaderAt) *CPU {
 	return &CPU{
-		vectors: vectorsFor(kernels), product: matrix.NewProcessor(kernels).Multiply,
+		decoder: decoder{vectors: vectorsFor(kernels)}, product: matrix.NewProcessor(kernels).Multiply,
 		files: files, tensors: []*tensor{nil}, ones: slices.Repeat([]float32{1}, MaxWidth),
 	}
 }
@@ -80,12 +81,16 @@ func newTensor(s Shape) *tensor {
 	case Table:
 		return &tensor{Shape: s, stored: make([]byte, s.Stored())}
 	}
-	return &tensor{Shape: s, levels: make([]int8, values), steps: make([]float32, s.Rows, s.Rows+tileRows)}
+	rows := wholeParts(s.Rows)
+	return &tensor{Shape: s, levels: make([]int8, rows*s.Width), steps: make([]float32, rows)}
 }
 
 func (t *tensor) rows(first, n int) []float32 { return t.floats[first*t.Width:][:n*t.Width] }
 
 func (t *tensor) row(r int) []float32 { return t.rows(r, 1) }
+
+// wholeParts rounds a length up to one that the vectors take.
+func wholeParts(n int) int { return (n + 15) &^ 15 }
 
 // sized returns a scratch buffer with n elements of any value.
 func sized[T any](buffer *[]T, n int) []T {
@@ -102,7 +107,7 @@ func (d *CPU) computeRows(l List, op *Op) {
 		case Copy:
 			copy(x, a.row(r)[op.First:])
 		case Pick:
-			a.pick(x, int(l.Indexes(op)[r]))
+			d.pick(x, a, int(l.Indexes(op)[r]))
 		case Add:
 			d.add(x, a.row(r), b.row(r%b.Rows))
 		case Multiply:
@@ -130,12 +135,12 @@ func (d *CPU) computeRows(l List, op *Op) {
 	}
 }
 
-func (t *tensor) pick(to []float32, r int) {
+func (d *CPU) pick(to []float32, t *tensor, r int) {
 	if t.Kind == Floats {
 		copy(to, t.row(r))
 		return
 	}
-	t.Format.decode(to, t.stored[r*t.Format.RowBytes(t.Width):])
+	d.decode(t.Format, to, t.stored[r*t.Format.RowBytes(t.Width):])
 }
 
 func (d *CPU) normalize(op *Op, x []float32, gain *tensor) {

@@ -7,6 +7,7 @@ import "math"
 type vectors struct {
 	rotate   func(x []float32, group int)
 	largest  func(x []float32) float32
+	highest  func(x []float32) float32
 	level    func(levels []int8, x []float32, factor float32)
 	total    func(x []float32, factor float32) int64
 	scale    func(out []float32, sums []int32, step float32, steps []float32)
@@ -15,11 +16,14 @@ type vectors struct {
 	limit    func(out, x []float32)
 	powers   func(out, x []float32, top, factor float32)
 	activate func(out, x []float32, a, b float32)
+
+	widen     func(out []float32, levels []byte, step, least float32)
+	transpose func(to []int8, stride int, from []int8)
 }
 
-var plain = vectors{rotate, largest, level, total, scale, add, multiply, limit, powers, activate}
+var plain = vectors{rotate, largest, highest, level, total, scale, add, multiply, limit, powers, activate, widen, transpose}
 
-// rotate applies a Hadamard transform to each group. That spreads the few large values of a row over the others, which
+// rotate applies a Hadamard transform to each group of 32 or more. That spreads the few large values of a row over the others, which
 // would else be rounded to zero. Rotating both factors multiplies their product by the size of a group.
 func rotate(x []float32, group int) {
 	for i := 0; i < len(x); i += 4 {
@@ -44,6 +48,16 @@ func largest(x []float32) float32 {
 		most = max(most, math.Float32bits(value)&^signBit)
 	}
 	return math.Float32frombits(most)
+}
+
+func highest(x []float32) float32 {
+	top := x[0]
+	for _, value := range x {
+		if value > top {
+			top = value
+		}
+	}
+	return top
 }
 
 func level(levels []int8, x []float32, factor float32) {
@@ -91,9 +105,30 @@ func powers(out, x []float32, top, factor float32) {
 	}
 }
 
+// activate needs an out that does not overlap x.
 func activate(out, x []float32, a, b float32) {
 	for i, value := range x {
 		exponent := mul(value, a+mul(b, mul(value, value)))
 		out[i] = mul(value, reciprocal(1+power(exponent)))
+	}
+}
+
+// widen turns signed bytes into floats.
+func widen(out []float32, levels []byte, step, least float32) {
+	for i := range out {
+		out[i] = mul(float32(int8(levels[i])), step) - least
+	}
+}
+
+// transposed is the number of rows that transpose takes.
+const transposed = 16
+
+// transpose writes rows, whose width is a multiple of 32, as columns of a matrix whose rows are stride apart.
+func transpose(to []int8, stride int, from []int8) {
+	width := len(from) / transposed
+	for r := range transposed {
+		for i, level := range from[r*width:][:width] {
+			to[i*stride+r] = level
+		}
 	}
 }

@@ -16,19 +16,18 @@ func (d *CPU) load(op *Op) error {
 		return d.read(op, t.stored, 0)
 	}
 	size := t.Format.RowBytes(t.Width)
-	x, levels := sized(&d.row, t.Width), make([]int8, t.Width)
+	x, levels := sized(&d.row, t.Width), sized(&d.rounded, transposed*t.Width)
 	for first := 0; first < t.Rows; first += tileRows {
 		count := min(tileRows, t.Rows-first)
 		stored := sized(&d.stored, count*size)
 		if err := d.read(op, stored, first*size); err != nil {
 			return err
 		}
-		tile := t.levels[first*t.Width:]
 		for r := range count {
-			t.Format.decode(x, stored[r*size:])
-			t.steps[first+r] = d.round(levels, x)
-			for i, level := range levels {
-				tile[i*count+r] = level
+			d.decode(t.Format, x, stored[r*size:])
+			t.steps[first+r] = d.round(levels[r%transposed*t.Width:], x)
+			if r%transposed == transposed-1 || r == count-1 {
+				d.transpose(t.levels[first*t.Width+r/transposed*transposed:], wholeParts(count), levels)
 			}
 		}
 	}
@@ -45,17 +44,18 @@ func (d *CPU) read(op *Op, to []byte, from int) error {
 
 func (d *CPU) multiplyByWeights(op *Op) {
 	out, a, weights := d.tensors[op.Out], d.tensors[op.A], d.tensors[op.B]
-	rows, x := int(op.Rows), sized(&d.row, tileRows)
+	rows := int(op.Rows)
 	for first := 0; first < weights.Rows; first += tileRows {
 		count := min(tileRows, weights.Rows-first)
-		sums := sized(&d.sums, rows*tileRows)
+		padded := wholeParts(count)
+		sums, x := sized(&d.sums, rows*padded), sized(&d.row, padded)
 		clear(sums)
 		d.product(matrix.Product{
-			Type: matrix.Int8, M: rows, N: count, K: a.Width,
-			A: factor(a.levels, a.Width), B: factor(weights.levels[first*a.Width:], count), C: factor(sums, tileRows),
+			Type: matrix.Int8, M: rows, N: padded, K: a.Width,
+			A: factor(a.levels, a.Width), B: factor(weights.levels[first*a.Width:], padded), C: factor(sums, padded),
 		})
 		for r := range rows {
-			d.scale(x, sums[r*tileRows:], mul(a.steps[r], PerValue(Group(a.Width))), weights.steps[first:first+tileRows])
+			d.scale(x, sums[r*padded:], mul(a.steps[r], PerValue(Group(a.Width))), weights.steps[first:])
 			d.limit(x, x)
 			copy(out.row(r)[first:], x[:count])
 		}

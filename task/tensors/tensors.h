@@ -52,7 +52,7 @@ struct sheaf_rule {
 __attribute__((import_module("sheaf"), import_name("tensors_v1"))) int
 sheaf_tensors(const struct sheaf_op *ops, size_t count, const void *data, size_t data_bytes, void *reply, size_t reply_bytes);
 
-// sheaf_digest gives the SHA-256 digest of an open input without reading it. It fails for one that is a part of a file.
+// sheaf_digest gives the SHA-256 digest of an open input without reading it. It fails if Sheaf does not know the digest.
 __attribute__((import_module("sheaf"), import_name("digest"))) int sheaf_digest(int file, uint8_t digest[32]);
 
 #ifdef __cplusplus

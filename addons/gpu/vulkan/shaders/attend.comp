@@ -51,7 +51,7 @@ void score(uint t, uint cell, out float scores[HALF])
 	int coarse[HALF], fine[HALF];
 	[[unroll]] for (uint i = 0; i < HALF; i++)
 		coarse[i] = fine[i] = 0;
-	[[unroll]] for (uint p = 0; p < PARTS; p++) {
+	for (uint p = 0; p < PARTS; p++) {
 		ivec4 key_high = keys.at[key_quad(cell, p)], key_low = keys.at[key_quad(cell, PARTS + p)];
 		[[unroll]] for (uint i = 0; i < HALF; i++) {
 			uint at = (2 * i + t / BLOCK) * PARTS + p;
