@@ -195,7 +195,7 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 	x.Meter, x.MatrixSpeed = task.ImageSupport, max(matrixSpeed(), r.cardSpeed())
 	r.link.noLarge = !r.runsLarge(&rules, x.Facts.Memory)
 	if !r.link.noLarge {
-		x.Meter = wasm.NewestMeter
+		x.Meter = wasm.FolderLargeMeter
 	}
 	if len(native) > 0 && !r.link.largeTurn.on && r.cfg.RunsImages != nil && r.cfg.RunsImages() {
 		x.ImageRoom = ImageRoom(&rules)

@@ -61,7 +61,7 @@ func (p *Prove) validate(s *JobSpec) error {
 			beside = append(beside, in.Path)
 		}
 	}
-	err := cmp.Or(validateInputs("check.proof.inputs", p.Inputs, beside...), p.Limits.validate("check.proof", MaxMemory))
+	err := cmp.Or(validateInputs("check.proof.inputs", p.Inputs, beside...), p.Limits.validate("check.proof", p.Meter, MaxMemory))
 	if err == nil && len(p.Args) > 0 {
 		err = validateArgs("check.proof.args", slices.Concat(p.Args, s.Args[p.Skip:]), s.Split.placeholders())
 	}
@@ -127,7 +127,7 @@ func (c *Compare) validate(s *JobSpec) error {
 	if err := checkPatterns("compare.ignore", c.Ignore); err != nil {
 		return refuse("%v", err)
 	}
-	return cmp.Or(validateInputs("compare.inputs", c.Inputs, ProofDir, ReferenceDir), c.Limits.validate("compare.limits", MaxMemory))
+	return cmp.Or(validateInputs("compare.inputs", c.Inputs, ProofDir, ReferenceDir), c.Limits.validate("compare.limits", c.Meter, MaxMemory))
 }
 
 // Comparison is the task that compares two results.

@@ -147,13 +147,15 @@ func (s *JobSpec) CheckOf(level uint8) Check {
 	return s.Check
 }
 
-// Limits bound one task. Work and Memory stop it at the same point everywhere; Wall and Deadline end an attempt.
+// Limits bound one task. Work, Memory and Tensors stop it at the same point everywhere; Wall and Deadline end an attempt.
 type Limits struct {
 	Work     uint64 `msgpack:"w" json:"work"`        // counted instructions
 	Memory   uint64 `msgpack:"m" json:"memory"`      // bytes, a multiple of WasmPage
 	Output   uint64 `msgpack:"o" json:"output"`      // bytes of standard output and files together
 	Wall     Millis `msgpack:"t" json:"wall_ms"`     // time one attempt may run
 	Deadline Millis `msgpack:"d" json:"deadline_ms"` // time from assignment until the task may go elsewhere
+
+	Tensors uint64 `msgpack:"T,omitempty" json:"tensors,omitempty" since:"5"` // bytes of tensors, in addition to Memory
 }
 
 // MeterOf is the meter of the program that computes a level of the job.
@@ -196,7 +198,7 @@ func (s *JobSpec) Mistakes() iter.Seq[error] {
 	return func(yield func(error) bool) {
 		for _, part := range []func() error{
 			s.validateHead, s.validateSplit, s.validatePacking, s.validateInputColumns, s.validateInputs, s.validateStdin, s.Check.validate,
-			func() error { return s.Limits.validate("limits", s.Setup.MemoryLimit()) },
+			func() error { return s.Limits.validate("limits", s.Meter, s.Setup.MemoryLimit()) },
 			func() error { return validateArgs("args", s.Args, s.Split.placeholders()) },
 			func() error { return s.Prove.validate(s) },
 			func() error { return s.Compare.validate(s) },
@@ -317,7 +319,7 @@ func (c Check) validate() error {
 	return nil
 }
 
-func (l Limits) validate(field string, maxMemory uint64) error {
+func (l Limits) validate(field string, meter uint16, maxMemory uint64) error {
 	switch {
 	case l.Work == 0 || l.Work > MaxWork:
 		return refuse("%s.work: got %d instructions; expected 1 to %d", field, l.Work, MaxWork)
@@ -330,7 +332,7 @@ func (l Limits) validate(field string, maxMemory uint64) error {
 	case l.Deadline < MinDeadline || l.Deadline > MaxDeadline:
 		return refuse("%s.deadline: got %s; expected 1 s to 30 days", field, quantity.ExactMillisText(l.Deadline))
 	}
-	return nil
+	return l.CheckTensors(field, meter)
 }
 
 func refuse(format string, args ...any) error {

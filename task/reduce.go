@@ -28,7 +28,7 @@ func (r *Reduce) validate() error {
 	if r.FanIn < 2 || r.FanIn > MaxFanIn {
 		return refuse("reduce.fan_in: got %d; expected 2 to %d", r.FanIn, MaxFanIn)
 	}
-	if err := r.Limits.validate("reduce.limits", MaxMemory); err != nil {
+	if err := r.Limits.validate("reduce.limits", r.Meter, MaxMemory); err != nil {
 		return err
 	}
 	for i, in := range r.Inputs {

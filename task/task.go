@@ -55,7 +55,10 @@ func (t *Task) Sum() Digest {
 	b = binary.AppendUvarint(b, uint64(t.Limits.Wall))
 	b = binary.AppendUvarint(b, uint64(t.Limits.Deadline))
 	b = binary.BigEndian.AppendUint64(b, t.Seed)
-	if t.Stdin != "" { // named and at the end, so that tasks without it keep their checksums
+	if t.Limits.Tensors != 0 { // named and at the end, so that tasks without it keep their checksums
+		b = binary.AppendUvarint(appendBytes(b, "tensors"), t.Limits.Tensors)
+	}
+	if t.Stdin != "" {
 		b = appendBytes(appendBytes(b, "stdin"), t.Stdin)
 	}
 	if t.Setup != nil {
@@ -227,6 +230,8 @@ const (
 	ExitOutputLimit                     // the task's limit on outputs
 	ExitBadCode                         // proc_exit with a code outside of 0–63
 	ExitBadOutput                       // a file name under /out that CheckPath refuses
+	ExitBadTensors                      // an invalid list of operations on tensors
+	ExitTensorLimit                     // the task's limit on tensors
 	exitTrapEnd
 )
 
@@ -246,6 +251,8 @@ var exitNames = [...]string{
 	"output limit reached",
 	"exit code above 63 (1 to 63 are for errors)",
 	"output file with a name that not every system can hold",
+	"invalid operation on tensors",
+	"tensor memory limit reached",
 }
 
 // Valid reports whether a client may report e.

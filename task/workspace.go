@@ -147,19 +147,19 @@ func (s *JobSpec) SetupOf(level uint8) *Setup {
 
 // MemoryOf returns the bytes of memory that a machine must offer to a task of a level. Scratch files are kept in memory.
 func (s *JobSpec) MemoryOf(level uint8) uint64 {
-	return s.LimitsOf(level).Memory + s.SetupOf(level).Space().Scratch
+	return s.LimitsOf(level).TotalMemory() + s.SetupOf(level).Space().Scratch
 }
 
 // Memory returns the bytes of memory that a machine must offer to the task.
 func (t *Task) Memory() uint64 {
-	return min(t.Limits.Memory, MaxNativeMemory) + min(t.Setup.Space().Scratch, MaxNativeMemory)
+	return t.Limits.TotalMemory() + min(t.Setup.Space().Scratch, MaxNativeMemory)
 }
 
 func (s *JobSpec) validateWorkspace() error {
 	switch w := s.Setup.Space(); {
 	case !s.Setup.HasWorkspace():
 	case !PlatformOf(s.Meter).Native() && s.Limits.Memory > MaxMemory:
-		return s.Limits.validate("limits", MaxMemory)
+		return s.Limits.validate("limits", s.Meter, MaxMemory)
 	case !PlatformOf(s.Meter).Native():
 		return refuse("program: results, checkpoint, progress, limits.cores and limits.scratch need a native program, an image or an environment, " +
 			"but this job runs in WebAssembly; remove them, or for a script, add requirements: {native: true}")

@@ -21,11 +21,17 @@ import (
 type feed struct {
 	inputs []InputFile
 	asked  [][]uint8 // how often, by input and piece
-	needs  chan need // asked for and not begun
+	needs  chan wish // asked for and not begun
+}
+
+// wish is a piece that the child has asked for.
+type wish struct {
+	need
+	timed bool // the limit on time runs on while the child waits
 }
 
 func newFeed(inputs []InputFile) *feed {
-	f := &feed{inputs: inputs, asked: make([][]uint8, len(inputs)), needs: make(chan need, 1)}
+	f := &feed{inputs: inputs, asked: make([][]uint8, len(inputs)), needs: make(chan wish, 1)}
 	for i, in := range inputs {
 		if in.pieced() {
 			f.asked[i] = make([]uint8, task.Pieces(in.Size))
@@ -35,14 +41,16 @@ func newFeed(inputs []InputFile) *feed {
 }
 
 // ask takes what the child asks for, and refuses what no honest child does: while it waits its time stands still, so
-// there must be an end.
+// there must be an end. A streamed input may be read any number of times, so from the third on, the time counts.
 func (f *feed) ask(n need) error {
-	if f.asked[n.input][n.piece] == 2 {
+	asked := &f.asked[n.input][n.piece]
+	w := wish{need: n, timed: *asked == 2}
+	if w.timed && !f.inputs[n.input].streamed {
 		return fmt.Errorf("piece %d of input %d was requested three times", n.piece, n.input)
 	}
-	f.asked[n.input][n.piece]++
+	*asked = min(*asked+1, 2)
 	select {
-	case f.needs <- n:
+	case f.needs <- w:
 		return nil
 	default:
 		return fmt.Errorf("piece %d of input %d was requested before an earlier piece arrived", n.piece, n.input)
@@ -62,9 +70,7 @@ func (f *feed) run(ctx context.Context, p *process, wall *wall) error {
 		in := &f.inputs[n.input]
 		from, size := in.piece(n.piece)
 		frame := frame[:frameHead+size]
-		wall.pause()
-		err := in.Piece(ctx, n.piece, frame[frameHead:])
-		wall.resume()
+		err := n.fetch(ctx, in, frame[frameHead:], wall)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -77,6 +83,14 @@ func (f *feed) run(ctx context.Context, p *process, wall *wall) error {
 		}
 	}
 	return nil
+}
+
+func (w wish) fetch(ctx context.Context, in *InputFile, b []byte, wall *wall) error {
+	if !w.timed {
+		wall.pause()
+		defer wall.resume()
+	}
+	return in.Piece(ctx, w.piece, b)
 }
 
 // wall is an attempt's limit on time. It stands still while the program is held or waits for a piece.

@@ -17,7 +17,7 @@ import (
 
 // Parent and child talk in frames: a byte for the kind, four for the length, the highest first, and the payload. Behind
 // a request come the bytes of the module, the inputs and the state, as long as it said. Inputs in pieces are left out:
-// the child asks for each piece once, one at a time, when the program first reads it.
+// the child asks for them one at a time, when the program reads them.
 type frameKind byte
 
 const (
@@ -207,6 +207,12 @@ func encodeRequest(r *order, e Engine) []byte {
 		b = binary.AppendUvarint(b, uint64(in.Size))
 		b = append(b, bit(in.pieced())+2*bit(in.onDisk()))
 	}
+	if task.UsesTensors(r.Meter) {
+		b = binary.AppendUvarint(b, r.Limits.Tensors)
+		for _, in := range r.Inputs {
+			b = appendText(b, string(in.Digest[:]))
+		}
+	}
 	if r.Stdin != "" || r.Setup != nil { // else left out: saved states name their request by these bytes (Request.identity)
 		b = appendText(b, r.Stdin)
 	}
@@ -235,10 +241,17 @@ func decodeRequest(payload []byte) (r order, e Engine, moduleSize int, err error
 	for range f.below(MaxInputs) {
 		in, source := InputFile{Path: f.text(), Size: int64(f.below(uint64(task.MaxInputSize)))}, f.below(2)
 		in.inPieces, in.mounted = source == 1, source == 2
+		in.streamed = in.inPieces && task.Streams(r.Meter, in.Size)
 		if f.bad {
 			break
 		}
 		r.Inputs = append(r.Inputs, in)
+	}
+	if task.UsesTensors(r.Meter) {
+		r.Limits.Tensors = f.uvarint()
+		for i := range r.Inputs {
+			copy(r.Inputs[i].Digest[:], f.text())
+		}
 	}
 	if len(f.b) > 0 {
 		r.Stdin = f.text()

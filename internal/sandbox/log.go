@@ -48,7 +48,7 @@ func (r *run) receiveTrap(replies io.Reader, buffer *[]byte, o *Outcome) {
 	if len(o.Outputs) > 0 && r.Output == nil && receiveContents(replies, buffer, rejected, nil) == nil {
 		o.Rejected = rejected
 	}
-	if o.Exit == task.ExitBadOutput { // the diagnostic's last line names the file
+	if o.Exit >= task.ExitBadOutput { // the diagnostic's last line names the file, or the operation on tensors
 		text := strings.TrimSpace(o.Diagnostic)
 		r.logReason(text[strings.LastIndexByte(text, '\n')+1:])
 	}

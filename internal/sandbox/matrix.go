@@ -18,10 +18,10 @@ func (r Runner) MatrixKernels() (matrix.Kernels, error) { return matrix.Named(r.
 func (r Runner) kernelsName() string { return cmp.Or(r.Kernels, os.Getenv(KernelsVariable)) }
 
 // multiplier is what computes a child's products. It must be made before the walls go up.
-func (s *session) multiplier() (func(matrix.Product), error) {
-	kernels, err := matrix.Named(os.Getenv(KernelsVariable))
+func (s *session) multiplier() (_ func(matrix.Product), err error) {
+	s.kernels, err = matrix.Named(os.Getenv(KernelsVariable))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrEngine, KernelsVariable, err)
 	}
-	return s.withCard(matrix.NewProcessor(kernels).Multiply)
+	return s.withCard(matrix.NewProcessor(s.kernels).Multiply)
 }

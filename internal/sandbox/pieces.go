@@ -7,7 +7,7 @@ import (
 )
 
 // Most programs read a large input once, often into their own memory. So the child keeps only the latest few pieces. If a
-// program returns to one that was dropped, it is fetched again, and then stays.
+// program returns to one that was dropped, it is fetched again, and then stays, unless its input is streamed.
 const recentPieces = 32
 
 // piecedInput reads an input from its pieces. Only the program's goroutine uses it.
@@ -39,7 +39,7 @@ func (p *piecedInput) piece(n int64) []byte {
 	}
 	s := p.supply
 	var buffer []byte
-	if !p.fetched[n] {
+	if !p.fetched[n] || p.file.streamed {
 		if len(s.recent) == recentPieces {
 			buffer, *s.recent[0], s.recent = *s.recent[0], nil, s.recent[1:]
 		}

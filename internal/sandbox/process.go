@@ -344,5 +344,8 @@ func (t *tail) text() string {
 	return strings.TrimSpace(task.CleanText(string(t.first) + between + string(t.last)))
 }
 
+// yield is never called: outside a browser, the heartbeat has a thread of its own.
+func yield() {}
+
 // runResident is never called: outside a browser, large modules go through the CodeCache.
 func (run) runResident(context.Context) (Outcome, error) { return Outcome{}, ErrEngine }

@@ -43,7 +43,7 @@ type program struct {
 	states  *dump.Writer // that hashes and saves them; nil until one is needed
 }
 
-// run runs a program, from its beginning or a state. Errors wrap ErrBadProgram, ErrEngine or ErrCheckpoint.
+// run runs a program, from its beginning or a state. Errors wrap ErrBadProgram, ErrEngine or ErrCheckpoint, or are a device's.
 func (p *program) run(ctx context.Context, e Engine) (Outcome, error) {
 	load := engines[e]
 	if load == nil {
@@ -80,6 +80,9 @@ func (p *program) runOn(ctx context.Context, m machine) (Outcome, error) {
 		perform = p.stepwise
 	}
 	exit, failure := perform(ctx)
+	if err := p.system.Failure(); err != nil {
+		return Outcome{}, err
+	}
 	work, err := m.global(wasm.CountExport)
 	if err != nil {
 		return Outcome{}, err

@@ -62,7 +62,7 @@ const (
 	MaxModule = wasm.MaxBytes
 	// MaxInputs is the most files that a program may find under /in.
 	MaxInputs = child.MaxInputs
-	// MaxInputBytes is the most bytes that they may have together in the child's memory. See also InputFile.File.
+	// MaxInputBytes is the most bytes that they may have together in the child's memory. See also InputFile.File and task.Streams.
 	MaxInputBytes = int64(2) << 30
 )
 
@@ -101,16 +101,19 @@ type Request struct {
 	Checkpoint *Checkpoint
 }
 
-// InputFile is a file at /in/Path. Content is read once, up to Size, before the program begins. When an attempt is
-// cancelled, one read may go on after Run has returned.
+// InputFile is a file at /in/Path. Content is read once, up to Size, before the program begins, unless task.Streams
+// holds. When an attempt is cancelled, one read may go on after Run has returned.
 type InputFile struct {
 	Path    string
 	Size    int64 // bytes
 	Content io.ReaderAt
 
+	// Digest is that of its bytes, which a program with tensors may ask for. If it is zero, Run computes it from Content.
+	Digest task.Digest
+
 	// Piece takes the place of Content. It fills b with piece n, from n·task.PieceSize on, when the program first reads
 	// of it. The program and its limit on time stand still meanwhile, so it may wait for a network. Calls come one at a
-	// time, at most twice for each piece unless Run begins again, and never after Run has returned.
+	// time, at most twice for each piece unless Run begins again or task.Streams holds, and never after Run has returned.
 	// It must return when ctx ends. Its error ends the attempt as ErrInput.
 	Piece func(ctx context.Context, n int64, b []byte) error
 
@@ -118,11 +121,15 @@ type InputFile struct {
 	// instead of a copy in memory, and sees its mode and date; see ShareFile.
 	File string
 
+	streamed bool // task.Streams holds, so none of its pieces stays in the child
 	inPieces bool // in the child: it is read in pieces
 	mounted  bool // in the child: it has a File
 }
 
 func (f *InputFile) onDisk() bool { return f.File != "" || f.mounted }
+
+// held reports whether the child may come to hold all of the file in memory.
+func (f *InputFile) held() bool { return !f.onDisk() && !f.streamed }
 
 // pieced reports whether the file is read in pieces.
 func (f *InputFile) pieced() bool { return f.Piece != nil || f.inPieces }
@@ -172,6 +179,9 @@ func (r *Request) check() error {
 	if err := checkLimits(r.Limits, r.Setup.MemoryLimit()); err != nil {
 		return err
 	}
+	if err := r.Limits.CheckTensors("limits", r.Meter); err != nil {
+		return badRequest("%v", err)
+	}
 	if c := r.Checkpoint; c != nil && (c.Path == "" || c.Every < 0 || c.Every > time.Duration(task.MaxDeadline)*time.Millisecond) {
 		return badRequest("invalid checkpoint settings: interval %s, file %q", c.Every, c.Path)
 	}
@@ -218,7 +228,7 @@ func checkInputs(inputs []InputFile) error {
 	size, paths := int64(0), 0
 	for _, in := range inputs {
 		paths += len(in.Path)
-		if in.onDisk() {
+		if !in.held() {
 			continue
 		}
 		if in.Size < 0 || in.Size > MaxInputBytes-size {
@@ -240,7 +250,7 @@ func badRequest(format string, args ...any) error {
 func (r *Request) inputBytes() uint64 {
 	n := uint64(0)
 	for _, in := range r.Inputs {
-		if !in.onDisk() {
+		if in.held() {
 			n += uint64(in.Size)
 		}
 	}
@@ -253,7 +263,7 @@ func (r *Request) config(contents [][]byte, pieces *supply, s shape, weights was
 	setup := r.Setup.OrZero()
 	c.Contract, c.Env, c.Dirs = wasm.ContractOf(r.Meter), setup.Env, setup.Dirs
 	for i := range r.Inputs {
-		in := wasi.Input{Path: r.Inputs[i].Path, Content: contents[i]}
+		in := wasi.Input{Path: r.Inputs[i].Path, Content: contents[i], Digest: r.Inputs[i].Digest}
 		if r.Inputs[i].pieced() {
 			in.Lazy = pieces.reader(i, &r.Inputs[i])
 		}
@@ -286,7 +296,8 @@ func (o *order) memoryNeed(moduleSize int) uint64 {
 	if wasm.ContractOf(o.Meter) == wasm.W2 {
 		slack += 2 // so may /tmp
 	}
-	return o.baseMemory() + uint64(o.state) + slack*o.Limits.Output + memoryPerModule*uint64(min(moduleSize, MaxModule))
+	tensors := o.Limits.Tensors + o.Limits.Tensors/64 // with what Go's heap needs to manage them
+	return o.baseMemory() + tensors + uint64(o.state) + slack*o.Limits.Output + memoryPerModule*uint64(min(moduleSize, MaxModule))
 }
 
 // spaceNeed returns the address space that a child may use to run a module.
@@ -362,7 +373,7 @@ type Progress struct {
 func ForTask(t *task.Task, module []byte) Request {
 	q := Request{Module: module, Digest: t.Program, Meter: t.Meter, Args: t.Args, Limits: t.Limits, Seed: t.Seed, Stdin: t.Stdin, Setup: t.Setup}
 	for _, in := range t.Inputs {
-		q.Inputs = append(q.Inputs, InputFile{Path: in.Path, Size: in.Length, Content: strings.NewReader("")})
+		q.Inputs = append(q.Inputs, InputFile{Path: in.Path, Size: in.Length, Digest: in.Digest, Content: strings.NewReader("")})
 	}
 	return q
 }

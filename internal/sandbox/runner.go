@@ -71,10 +71,14 @@ type Group interface {
 // onProgress, if there is one, when the program begins and about once a second. When ctx ends, or the task's time has
 // passed, the child is killed at once. When Run returns, the child is gone.
 func (r Runner) Run(ctx context.Context, q Request, onProgress func(Progress)) (Outcome, error) {
+	q.Inputs = slices.Clone(q.Inputs) // one of them may hang in a read for longer than this call lasts
+	q.streamInputs()
 	if err := errors.Join(q.check(), q.checkPlatform()); err != nil {
 		return Outcome{}, err
 	}
-	q.Inputs = slices.Clone(q.Inputs) // one of them may hang in a read for longer than this call lasts
+	if err := q.hashInputs(ctx); err != nil {
+		return Outcome{}, err
+	}
 	current := run{Runner: r, order: order{Request: q}, onProgress: onProgress}
 	current.guard = stopGuard{native: q.native(), batch: r.Batch, warned: slurmWarning()}
 	if q.native() {

@@ -42,6 +42,7 @@ type session struct {
 
 	// Only modules use these.
 	shared   []byte // the mapped translation that replaces the module, or nil
+	kernels  matrix.Kernels
 	multiply func(matrix.Product)
 }
 
@@ -213,6 +214,7 @@ func (s *session) execute(contents [][]byte, state []byte, prepare preparer) err
 	}
 	config := s.config(contents, s.pieces, shape, weights)
 	config.Progress, config.Multiply = s.life.done, s.multiply
+	config.Tensors, config.NewDevice = s.Limits.Tensors, s.newDevice
 	config.Inputs, err = s.unpack(config.Inputs)
 	if err != nil {
 		return err
@@ -327,7 +329,7 @@ type callGate struct {
 }
 
 const (
-	callsPerLook   = 64       // a look takes 0.2 µs; no call leaves more than half a MiB
+	callsPerLook   = 64       // a look takes 0.2 µs; no call leaves more than half a MiB, except for those that pacedDevice sees
 	garbagePerTurn = 32 << 20 // bytes
 )
 
@@ -338,7 +340,6 @@ func (g *callGate) begin() {
 	}
 	g.begun = true
 	debug.SetGCPercent(-1)
-	g.sample[0].Name = "/gc/heap/allocs:bytes"
 	g.last = g.allocated()
 	if g.last > garbagePerTurn {
 		debug.FreeOSMemory() // what compiling left
@@ -362,9 +363,13 @@ func (g *callGate) pass() {
 
 // look collects what there is, if that is much. Laying a program out again may leave more than many calls.
 func (g *callGate) look() {
-	if !g.begun {
-		return
+	if g.begun {
+		g.collect()
 	}
+}
+
+// collect is look, whether or not the gate has taken over.
+func (g *callGate) collect() {
 	if now := g.allocated(); now-g.last > garbagePerTurn {
 		runtime.GC()
 		g.last = now
@@ -372,6 +377,7 @@ func (g *callGate) look() {
 }
 
 func (g *callGate) allocated() uint64 {
+	g.sample[0].Name = "/gc/heap/allocs:bytes"
 	metrics.Read(g.sample[:])
 	return g.sample[0].Value.Uint64()
 }

@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"io"
+	"runtime"
 	"unsafe"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
@@ -19,6 +20,12 @@ func writeParent(from unsafe.Pointer, n uint32)
 //
 //go:wasmimport worker turn
 func turn() bool
+
+// yield lets the parent hold or end the worker, and gives the heartbeat a turn.
+func yield() {
+	turn()
+	runtime.Gosched()
+}
 
 // ChildMain is what a worker does for one program. Its way to the parent is neither of these.
 func (x Extensions) ChildMain(io.Reader, io.Writer) int {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // Contract is what a program sees of the system. One that was released never changes. The version of the meter names
@@ -34,7 +36,7 @@ func ContractOf(version uint16) Contract {
 
 // Multiplies reports whether a version of the meter is that of programs with matrix products.
 func Multiplies(version uint16) bool {
-	return version == MatrixMeter || version == FolderMatrixMeter || Large(version)
+	return version == MatrixMeter || version == FolderMatrixMeter || Large(version) || task.UsesTensors(version)
 }
 
 // Large reports whether a version of the meter allows modules of more than MaxBytes.
@@ -51,6 +53,10 @@ func MeterForSize(version uint16, size int) uint16 {
 // MeterUnder is the version of the meter that counts as another one does, under a contract.
 func MeterUnder(c Contract, version uint16) uint16 {
 	switch {
+	case c == W2 && task.UsesTensors(version):
+		return FolderTensorMeter
+	case task.UsesTensors(version):
+		return TensorMeter
 	case c == W2 && Large(version):
 		return FolderLargeMeter
 	case Large(version):

@@ -36,7 +36,7 @@ func TestChooseContract(t *testing.T) {
 }
 
 func TestMetersNameContracts(t *testing.T) {
-	for _, meter := range []uint16{1, 2, 3, 4, 7, 8} {
+	for _, meter := range []uint16{1, 2, 3, 4, 7, 8, 10, 11} {
 		for _, c := range []wasm.Contract{wasm.W1, wasm.W2} {
 			under := wasm.MeterUnder(c, meter)
 			weights, _ := wasm.WeightsOfCalls(meter)

@@ -69,7 +69,7 @@ func adviceOnModule(in *Import) string {
 	case name == "wasi_snapshot_preview1":
 		return "it is not a WASI function; build with a current wasi-libc"
 	case name == SheafModule:
-		return "this version of Sheaf has no such function; the available functions are progress, checkpointed, " + strings.Join(productImports, ", ")
+		return "this version of Sheaf has no such function; the available functions are progress, checkpointed, tensors_v1, digest, " + strings.Join(productImports, ", ")
 	case name == "wasi_unstable":
 		return "it was built for an early version of WASI; build for wasm32-wasip1"
 	case name == "wasi" && in.Name == "thread-spawn":

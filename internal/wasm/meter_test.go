@@ -279,7 +279,7 @@ func TestCountIsRightInHostCalls(t *testing.T) {
 func TestRewriteKnowsItsVersions(t *testing.T) {
 	a := &assembler{}
 	a.Function("f", ":", "")
-	for _, v := range []uint16{0, 5, 6, wasm.NewestMeter + 1, 65535} {
+	for _, v := range []uint16{0, 5, 6, 9, wasm.NewestMeter + 1, 65535} {
 		wantError(t, "Rewrite", wasm.ErrMeter, "version", func() error { _, err := wasm.Rewrite(a.Bytes(), v); return err })
 	}
 }

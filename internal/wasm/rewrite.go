@@ -3,6 +3,8 @@ package wasm
 import (
 	"fmt"
 	"slices"
+
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // The versions of the meter. A program gets the oldest one that counts all it does (Info.Meter), so that as many clients
@@ -14,15 +16,19 @@ const (
 	FolderMeter       uint16 = 3 // BaseMeter under contract w2
 	FolderMatrixMeter uint16 = 4 // MatrixMeter under contract w2; schedulers tell by the meter which jobs multiply
 
-	// These two are MatrixMeter and FolderMatrixMeter for large modules. Package task uses the numbers 5 and 6.
+	// These two are MatrixMeter and FolderMatrixMeter for large modules. Package task uses the numbers 5, 6 and 9.
 	LargeMeter       uint16 = 7
 	FolderLargeMeter uint16 = 8
 
-	NewestMeter = FolderLargeMeter
+	// These two are MatrixMeter and FolderMatrixMeter for programs with tensors, which cannot be large modules.
+	TensorMeter       = task.MeterTensors
+	FolderTensorMeter = task.MeterFolderTensors
+
+	NewestMeter = FolderTensorMeter
 )
 
 // KnownMeters lists the versions, for messages.
-const KnownMeters = "1 to 4, 7 and 8"
+const KnownMeters = "1 to 4, 7, 8, 10 and 11"
 
 // Exports of a rewritten module, for its count and its limit: mutable globals, unsigned i64, zero at first.
 const (
@@ -98,15 +104,28 @@ func (m *module) checkMeterable() error {
 	return nil
 }
 
+// checkCounted refuses a version of the meter that does not count all that the module imports.
+func (m *module) checkCounted(c Contract, version uint16) error {
+	const uncounted = "%w: it imports %s, which version %d of the meter does not count; publish the program with meter version %d"
+	switch need := meterFor(m.imports); {
+	case need == TensorMeter && Large(version):
+		return tooLarge("a program that uses tensors can have at most %d MiB", MaxBytes>>20)
+	case need == TensorMeter && !task.UsesTensors(version):
+		return fmt.Errorf(uncounted, ErrImport, "operations on tensors", version, MeterUnder(c, need))
+	case need == MatrixMeter && !Multiplies(version):
+		return fmt.Errorf(uncounted, ErrImport, "matrix products", version, MeterUnder(c, need))
+	}
+	return nil
+}
+
 // rewrite copies a validated module by sections. The meter's globals come last, so that no index changes.
 func (m *module) rewrite(version uint16, interruptible bool) ([]byte, error) {
 	meter, err := findMeter(version)
 	if err != nil {
 		return nil, err
 	}
-	if need := meterFor(m.imports); Multiplies(need) && !Multiplies(version) {
-		return nil, fmt.Errorf("%w: it imports matrix products, which version %d of the meter does not count; publish the program with meter version %d",
-			ErrImport, version, MeterUnder(meter.contract, need))
+	if err := m.checkCounted(meter.contract, version); err != nil {
+		return nil, err
 	}
 	fixes, roles := m.trace()
 	w := &functionWriter{m: m, roles: roles, interruptible: interruptible}
@@ -186,6 +205,8 @@ var meters = [...]meter{
 	FolderMatrixMeter: {W2, productTerms},
 	LargeMeter:        {W1, productTerms},
 	FolderLargeMeter:  {W2, productTerms},
+	TensorMeter:       {W1, productTerms},
+	FolderTensorMeter: {W2, productTerms},
 }
 
 var productTerms = [3]uint8{4, 3, 2}

@@ -26,12 +26,20 @@ const (
 // error number.
 var productImports = []string{"matmul_i8", "matmul_f32", "matmul_f64"}
 
+// The imports of SheafModule that need TensorMeter; task/tensors/tensors.h declares them.
+const (
+	tensorsImport = "tensors_v1"
+	digestImport  = "digest"
+)
+
 // Host lists what a program may import: Preview1, and the functions of SheafModule. progress takes how much is done,
 // from 0 to 1; checkpointed begins the program again from what it left under /ckpt.
 func Host() []Import {
 	list := append(Preview1(),
 		Import{Module: SheafModule, Name: CheckpointedImport},
 		Import{Module: SheafModule, Name: "progress", Func: FuncType{Params: []ValueType{F64}}},
+		Import{Module: SheafModule, Name: tensorsImport, Func: FuncType{Params: typesOf("iiiiii"), Results: typesOf("i")}},
+		Import{Module: SheafModule, Name: digestImport, Func: FuncType{Params: typesOf("ii"), Results: typesOf("i")}},
 	)
 	for _, name := range productImports {
 		list = append(list, Import{Module: SheafModule, Name: name, Func: FuncType{Params: typesOf("iiiiiiiii"), Results: typesOf("i")}})
@@ -43,20 +51,22 @@ func Host() []Import {
 func (i *Info) Meter() uint16 { return meterFor(i.Imports) }
 
 func meterFor(imports []Import) uint16 {
-	for _, in := range imports {
-		if in.Module == SheafModule && slices.Contains(productImports, in.Name) {
-			return MatrixMeter
-		}
+	switch {
+	case importsAny(imports, tensorsImport, digestImport):
+		return TensorMeter
+	case importsAny(imports, productImports...):
+		return MatrixMeter
 	}
 	return BaseMeter
 }
 
-// Checkpoints reports whether the program may say that a checkpoint of its own is complete.
-func (i *Info) Checkpoints() bool {
-	return slices.ContainsFunc(i.Imports, func(in Import) bool {
-		return in.Module == SheafModule && in.Name == CheckpointedImport
-	})
+// importsAny reports whether one of the named functions of SheafModule is among the imports.
+func importsAny(imports []Import, names ...string) bool {
+	return slices.ContainsFunc(imports, func(in Import) bool { return in.Module == SheafModule && slices.Contains(names, in.Name) })
 }
+
+// Checkpoints reports whether the program may say that a checkpoint of its own is complete.
+func (i *Info) Checkpoints() bool { return importsAny(i.Imports, CheckpointedImport) }
 
 // inSteps reports whether the module is a program in steps: it exports the three functions, with their signatures.
 func (m *module) inSteps() bool {
@@ -77,6 +87,10 @@ func (o opcode) lasting() bool {
 func (m *module) checkSaved() error {
 	if !m.inSteps() {
 		return nil
+	}
+	if importsAny(m.imports, tensorsImport) {
+		return unsupported("exports %s, so it is checkpointed between steps, but it uses tensors, which a checkpoint cannot capture: give it a main function, and call %s",
+			StepExport, CheckpointedImport)
 	}
 	if m.changes {
 		return unsupported("exports %s, %s and %s, so it is checkpointed between steps, but its code modifies tables or drops segments, which a checkpoint cannot capture: "+

@@ -72,6 +72,15 @@ func TestProgramsInStepsThatCannotBeSaved(t *testing.T) {
 			a.Globals = [][]byte{code(0x7b, 1, 0xfd, 12, make([]byte, 16), end)}
 			return a
 		}, wasm.ErrUnsupported, "global 0 is a variable of type v128"},
+		{"tensors", func() *assembler {
+			a := &assembler{}
+			a.Import("sheaf", "tensors_v1", "iiiiii:i")
+			a.Function("init", ":", "")
+			a.Function("step", ":i", "", i32(1))
+			a.Function("result", ":", "")
+			a.Memory(1)
+			return a
+		}, wasm.ErrUnsupported, "it uses tensors"},
 		{"a library that is none", func() *assembler {
 			a := steps()
 			a.Function("_initialize", "i:", "")

@@ -33,6 +33,9 @@ func newGuest(t *testing.T, c wasi.Config) *guest {
 	if c.Work == 0 {
 		c.Work = task.MaxWork
 	}
+	if c.NewDevice == nil {
+		c.NewDevice = onCPU
+	}
 	s, err := wasi.New(c)
 	if err != nil {
 		t.Fatal(err)

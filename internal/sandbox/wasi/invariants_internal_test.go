@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sheafgrid/sheaf/internal/matrix"
+	"github.com/sheafgrid/sheaf/internal/tensor"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -161,10 +163,13 @@ func arguments(f Function, next func() uint64, memory uint64) []uint64 {
 	return args
 }
 
+// withoutFiles is enough for a program that has no room for tensors.
+func withoutFiles([]Input) tensor.Device { return tensor.NewCPU(matrix.Supported()[0], nil) }
+
 // play makes calls as next says.
 func play(t *testing.T, contract wasm.Contract, calls int, next func() uint64) {
 	c := Config{
-		Args: []string{"x"}, Output: 150_000, Checkpoints: true, Work: task.MaxWork, Weights: testWeights,
+		Args: []string{"x"}, Output: 150_000, Checkpoints: true, Work: task.MaxWork, Weights: testWeights, NewDevice: withoutFiles,
 		Inputs: []Input{{Path: "a/b", Content: []byte("data")}, {Path: "b"}},
 	}
 	if c.Contract = contract; contract == wasm.W2 {
@@ -230,7 +235,7 @@ func TestExtremeArguments(t *testing.T) {
 	extremes := []uint64{0, 1, 3, 1<<16 - 1, 1 << 16, 1<<31 - 1, 1 << 31, 1<<32 - 1, 1 << 32, 1<<63 - 1, 1 << 63, 1<<64 - 1}
 	for _, f := range Functions() {
 		n := len(f.Func.Params)
-		s, err := New(Config{Contract: wasm.W2, Output: 100, Checkpoints: true, Work: task.MaxWork})
+		s, err := New(Config{Contract: wasm.W2, Output: 100, Checkpoints: true, Work: task.MaxWork, NewDevice: withoutFiles})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,7 +24,8 @@ type node struct {
 	folded   map[string]*node // the same by task.FoldName, where it is writable
 	sorted   []*node          // children by name; nil: to be made again; shared with listings, never changed in place
 
-	body body // of a file
+	body  body // of a file
+	input int  // of an input file: its index in Config.Inputs
 }
 
 func newFolder(name string, parent *node) *node {
@@ -119,7 +120,7 @@ func (n *node) inside(folder *node) bool {
 }
 
 // addInput lays out one input under the root n and counts the entries made.
-func (n *node) addInput(in Input, entries *int) error {
+func (n *node) addInput(in Input, index int, entries *int) error {
 	if err := task.CheckPath(in.Path); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadInput, err)
 	}
@@ -146,6 +147,7 @@ func (n *node) addInput(in Input, entries *int) error {
 	file := newFile(name, n)
 	content := in.Reader()
 	file.body = body{fixed: content, size: uint64(content.Size())}
+	file.input = index
 	n.link(file, name)
 	return nil
 }

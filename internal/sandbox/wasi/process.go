@@ -179,12 +179,14 @@ func (s *System) progress(c call) error {
 }
 
 // Again reports whether the program ended by calling checkpointed, and prepares its next beginning: open files are
-// closed. Everything else goes on as it was.
+// closed, and tensors are dropped. Everything else goes on as it was.
 func (s *System) Again() bool {
 	if !s.again {
 		return false
 	}
 	s.again = false
+	s.tensors.checker = nil
+	s.tensors.device = nil
 	s.closeAll()
 	s.open = s.standard()
 	return true

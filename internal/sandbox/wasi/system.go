@@ -24,6 +24,7 @@ import (
 	"sync"
 
 	"github.com/sheafgrid/sheaf/internal/matrix"
+	"github.com/sheafgrid/sheaf/internal/tensor"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -34,7 +35,8 @@ var ErrBadInput = errors.New("invalid input layout")
 // Input is a file that the program finds at /in/Path.
 type Input struct {
 	Path    string
-	Content []byte // not copied, never written to
+	Content []byte      // not copied, never written to
+	Digest  task.Digest // of its bytes; zero: the program cannot ask for it
 
 	// Lazy takes the place of Content for an input whose bytes come as they are read. A read may wait, but must not fail.
 	Lazy *io.SectionReader
@@ -72,6 +74,11 @@ type Config struct {
 
 	// Multiply computes the program's matrix products. Whatever does it must leave the bytes of matrix.Reference.
 	Multiply func(matrix.Product)
+
+	// Tensors is how many bytes the program's tensors may have. NewDevice is called for the first list after each of the
+	// program's beginnings, and the last device is then dropped. A Load's File is an index into the inputs that it gets.
+	Tensors   uint64
+	NewDevice func([]Input) tensor.Device
 }
 
 // System is what one run of a program sees and leaves behind.
@@ -88,7 +95,7 @@ type System struct {
 	tmp         *node          // likewise
 	again       bool           // the program ended to begin again
 	exited      bool           // the program called proc_exit
-	refused     string         // the name that stopped the program, and why
+	refused     string         // the name or the list that stopped the program, and why
 	stdin       *node          // an input; nil: standard input is empty
 	stdout      body
 	stderr      body
@@ -100,6 +107,7 @@ type System struct {
 
 	onProgress func(float64)
 	multiply   func(matrix.Product)
+	tensors    tensors
 }
 
 // New lays out what the program will see. Its errors wrap ErrBadInput.
@@ -114,6 +122,7 @@ func New(c Config) (*System, error) {
 
 		onProgress: c.Progress,
 		multiply:   c.Multiply,
+		tensors:    tensors{room: c.Tensors, inputs: c.Inputs, newDevice: c.NewDevice},
 	}
 	s.out.quota = &quota{limit: c.Output}
 	if c.Checkpoints {
@@ -126,8 +135,8 @@ func New(c Config) (*System, error) {
 		s.tmp.quota = &quota{limit: c.Output}
 	}
 	entries := 0
-	for _, in := range c.Inputs {
-		if err := s.in.addInput(in, &entries); err != nil {
+	for i, in := range c.Inputs {
+		if err := s.in.addInput(in, i, &entries); err != nil {
 			return nil, err
 		}
 	}
@@ -137,6 +146,9 @@ func New(c Config) (*System, error) {
 		if s.stdin == nil || s.stdin.isFolder() {
 			return nil, fmt.Errorf("%w: standard input is set to %q, which is not an input file", ErrBadInput, c.Stdin)
 		}
+	}
+	if c.Tensors > 0 {
+		s.environment = slices.Concat(s.environment, []string{fmt.Sprint(tensorVariable, "=", c.Tensors)})
 	}
 	s.environment = slices.Concat(s.environment, c.Env)
 	if err := s.prepare(c.Dirs); err != nil {
@@ -219,7 +231,7 @@ func (s *System) Held() (bytes uint64) {
 // Exited reports whether the program ended itself by a call, where it might as well have returned.
 func (s *System) Exited() bool { return s.exited }
 
-// Stderr is the first n bytes of standard error, and a line about the name that stopped the program, if one did.
+// Stderr is the first n bytes of standard error, and a line about the name or the list that stopped the program, if one did.
 func (s *System) Stderr(n int) []byte {
 	end := ""
 	if s.refused != "" {
@@ -304,6 +316,8 @@ var served = map[string]handler{
 	"matmul_i8":    matmul(matrix.Int8),
 	"matmul_f32":   matmul(matrix.Float32),
 	"matmul_f64":   matmul(matrix.Float64),
+	"tensors_v1":   (*System).tensorsV1,
+	"digest":       onFile((*System).digest),
 
 	// Both take count *u32, bytes *u32; and pointers **u8, text *u8.
 	"args_sizes_get":    func(s *System, c call) error { return putSizes(c, s.args) },
@@ -403,6 +417,7 @@ const (
 	errNoSuchCall    Errno = 52 // ENOSYS
 	errNotFolder     Errno = 54 // ENOTDIR
 	errNotEmpty      Errno = 55 // ENOTEMPTY
+	errNotSupported  Errno = 58 // ENOTSUP
 	errReadOnly      Errno = 69 // EROFS
 	errNotSeekable   Errno = 70 // ESPIPE
 	errOtherFolder   Errno = 75 // EXDEV: a file does not move between /out, /ckpt and /tmp

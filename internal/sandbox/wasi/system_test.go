@@ -30,8 +30,8 @@ func TestEveryServedFunctionExists(t *testing.T) {
 			t.Errorf("%s answers %d; want 52 of what is not offered, and of nothing else", name, got)
 		}
 	}
-	if len(g.functions) != 51 {
-		t.Errorf("%d functions, want the 46 of preview 1 and 5 of Sheaf's own", len(g.functions))
+	if len(g.functions) != 53 {
+		t.Errorf("%d functions, want the 46 of preview 1 and 7 of Sheaf's own", len(g.functions))
 	}
 }
 

@@ -1,0 +1,35 @@
+package task
+
+import "github.com/sheafgrid/sheaf/internal/text/quantity"
+
+// The meters of programs that use tensors, under the contracts w1 and w2. Only hosts that offer room for tensors get them.
+const (
+	MeterTensors       uint16 = 10
+	MeterFolderTensors uint16 = 11
+)
+
+// MaxTensors is the highest Limits.Tensors, in bytes.
+const MaxTensors = uint64(1) << 40
+
+// UsesTensors reports whether a program with a meter may import the operations on tensors.
+func UsesTensors(meter uint16) bool { return meter == MeterTensors || meter == MeterFolderTensors }
+
+// Streams reports whether an input of some size only passes through the sandbox of a program with a meter. Such an input
+// takes no memory, and so may be as large as a model.
+func Streams(meter uint16, size int64) bool { return UsesTensors(meter) && size >= PiecesFrom }
+
+// TotalMemory returns the bytes of a program's memory and of its tensors together.
+func (l Limits) TotalMemory() uint64 {
+	return min(l.Memory, MaxNativeMemory) + min(l.Tensors, MaxTensors)
+}
+
+// CheckTensors refuses a limit on tensors that a program with a meter cannot have. field names the limits.
+func (l Limits) CheckTensors(field string, meter uint16) error {
+	switch {
+	case l.Tensors > MaxTensors:
+		return refuse("%s.tensors: got %s", field, quantity.Excess(l.Tensors, MaxTensors))
+	case l.Tensors > 0 && !UsesTensors(meter):
+		return refuse("%s.tensors: the program does not use tensors; remove the limit", field)
+	}
+	return nil
+}
