@@ -172,7 +172,7 @@ func (r *run) overhead(h *held) (least, most uint64) {
 	least, optional := uint64(ProcessMemory), t.Limits.Output
 	for _, in := range t.Inputs {
 		switch {
-		case sandbox.StaysOnDisk(t.Setup, in.Path, in.Length):
+		case sandbox.StaysOnDisk(t.Setup, in.Path, in.Length), t.StreamsInput(in):
 		case in.Pieces.IsZero():
 			least += uint64(in.Length)
 		default:

@@ -182,7 +182,7 @@ func Vet(a *protocol.Attempt) error {
 	if sum := t.Sum(); sum != a.Sum {
 		return refuse("T1: the task's checksum is %s, but the coordinator says %s", sum.Short(), a.Sum.Short())
 	}
-	if err := vetInputs(t.Setup, t.Inputs); err != nil {
+	if err := vetInputs(t); err != nil {
 		return refusal{err}
 	}
 	if err := errors.Join(task.CheckHandle(a.Version.Project), task.CheckHandle(a.Version.App)); err != nil {
@@ -196,24 +196,29 @@ func Vet(a *protocol.Attempt) error {
 }
 
 // vetInputs refuses inputs that cannot be, or that the sandbox would not take, before anything is fetched.
-func vetInputs(setup *task.Setup, inputs []task.InputRange) error {
-	total := int64(0)
-	for _, in := range inputs {
+func vetInputs(t *task.Task) error {
+	var total, streamed int64
+	for _, in := range t.Inputs {
 		if in.Offset < 0 || in.Length < 0 || in.Offset > task.MaxInputSize || in.Length > task.MaxInputSize-in.Offset {
 			return fmt.Errorf("input %.80q: invalid range of %d bytes at offset %d", in.Path, in.Length, in.Offset)
 		}
 		if !in.Pieces.IsZero() && (in.Offset != 0 || in.Length == 0 || in.Digest != in.Blob) {
 			return fmt.Errorf("input %.80q has a piece list, but is not a whole blob", in.Path)
 		}
-		if !sandbox.StaysOnDisk(setup, in.Path, in.Length) {
+		if t.StreamsInput(in) {
+			streamed += in.Length
+		} else if !sandbox.StaysOnDisk(t.Setup, in.Path, in.Length) {
 			total += in.Length
+		}
+		if streamed > task.MaxInputSize { // their piece lists take memory
+			return fmt.Errorf("the inputs exceed %d bytes", task.MaxInputSize)
 		}
 		if total > sandbox.MaxInputBytes {
 			return fmt.Errorf("the inputs exceed %d bytes", sandbox.MaxInputBytes)
 		}
 	}
-	if len(inputs) > sandbox.MaxInputs {
-		return fmt.Errorf("the task has %d inputs, but the limit is %d", len(inputs), sandbox.MaxInputs)
+	if len(t.Inputs) > sandbox.MaxInputs {
+		return fmt.Errorf("the task has %d inputs, but the limit is %d", len(t.Inputs), sandbox.MaxInputs)
 	}
 	return nil
 }

@@ -96,6 +96,9 @@ type Exchange struct {
 	ImageRoom uint64 `msgpack:"g,omitempty"`
 	// StrictImages says that the client can run jobs with task.Image.Strict.
 	StrictImages bool `msgpack:"I,omitempty"`
+	// TensorRoom is how many bytes of its disk can keep a model between tasks; 0: it runs no program with tensors,
+	// whatever Meter says.
+	TensorRoom uint64 `msgpack:"T,omitempty"`
 	// Widest is the most cores that one of the wanted attempts may use; 0: it runs no task with a task.Workspace.
 	Widest uint16 `msgpack:"W,omitempty"`
 	// RestMillis asks to skip routine calls for this long, because the machine is busy or paused. The reply says how much

@@ -72,7 +72,7 @@ func DecodeSpec(b []byte) (*task.JobSpec, error) {
 // Counted is what is known for a bill from a job's specification alone. Of a file that is read in pieces, and of one
 // that is split by lines, each task is taken to read its part.
 func Counted(s *task.JobSpec) charter.Job {
-	c := charter.Job{Memory: s.Limits.Memory}
+	c := charter.Job{Memory: s.Limits.TotalMemory()}
 	tasks := max(1, s.Count(0))
 	for _, in := range s.AllInputs() {
 		c.Inputs += uint64(in.Size)

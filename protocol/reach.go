@@ -17,7 +17,7 @@ type Needs struct {
 	Meter   uint16
 	Memory  uint64 // bytes for each task
 	Cores   int    // for each task, if it has a task.Workspace; otherwise 0
-	Disk    uint64 // bytes for the image and the large inputs of a workspace, or 0
+	Disk    uint64 // bytes for the image and the large inputs of a workspace, or for the inputs of tasks with tensors, or 0
 	Stdin   bool   // the tasks have a standard input
 	Setup   bool   // the tasks have a task.Setup
 	Image3  bool   // the program is an image of version 3
@@ -44,6 +44,9 @@ func NeedsOf(spec *task.JobSpec, level uint8) Needs {
 		if t := spec.Split.Table; t != nil && t.Sizes.Row >= task.PiecesFrom {
 			n.Disk += t.Sizes.Row
 		}
+	}
+	if level == 0 && spec.Limits.Tensors > 0 { // or else each task would download its model again
+		n.Disk = uint64(spec.InputBytes())
 	}
 	if app := spec.BOINCOf(level); app != nil {
 		n.App = app.Name
@@ -146,6 +149,6 @@ type Unable struct {
 	Memory  int `json:"memory,omitempty"`  // too little memory is offered
 	Cores   int `json:"cores,omitempty"`   // too few cores are offered
 	Consent int `json:"consent,omitempty"` // the project or its native programs are not allowed, or the system blocks them
-	Disk    int `json:"disk,omitempty"`    // there is no room for the image, or the system blocks images
+	Disk    int `json:"disk,omitempty"`    // there is no room for the image or the model, or the system blocks images
 	Region  int `json:"region,omitempty"`
 }

@@ -27,8 +27,8 @@ func (f *JobFile) validate(known []Mistake) (more []Mistake) {
 		return nil // it could not be read, so no placeholder is known
 	}
 	spec := f.spec()
-	stand := task.EmptyDigest // for every digest and size that only the files can tell
-	spec.Program, spec.Meter = stand, 1
+	stand := task.EmptyDigest                           // for every digest and size that only the files can tell
+	spec.Program, spec.Meter = stand, task.MeterTensors // which allows every limit of WebAssembly
 	if spec.Setup.HasWorkspace() && filepath.Ext(f.Program) != ".wasm" {
 		spec.Meter = task.MeterLinuxAMD64 // only Plan can tell
 	}
@@ -38,13 +38,13 @@ func (f *JobFile) validate(known []Mistake) (more []Mistake) {
 	}
 	spec.Split.Lines.Blob, spec.Split.Lines.Index, spec.Split.Lines.Size, spec.Split.Lines.Tasks = stand, stand, 1, 1
 	if spec.Reduce != nil {
-		spec.Reduce.Program = stand
+		spec.Reduce.Program, spec.Reduce.Meter = stand, task.MeterTensors
 	}
 	if spec.Prove != nil {
-		spec.Prove.Program, spec.Prove.Meter = stand, 1
+		spec.Prove.Program, spec.Prove.Meter = stand, task.MeterTensors
 	}
 	if spec.Compare != nil {
-		spec.Compare.Program, spec.Compare.Meter = stand, 1
+		spec.Compare.Program, spec.Compare.Meter = stand, task.MeterTensors
 	}
 	for err := range f.lastRound(&spec).Mistakes() {
 		m := f.mistake(err)

@@ -119,7 +119,7 @@ func (r *yamlReader) limits(at string, n *yaml.Node, base task.Limits) task.Limi
 }
 
 func (r *yamlReader) limitKeys(at string, n *yaml.Node, more ...string) map[string]*yaml.Node {
-	return r.keys(at, n, "{work: 20G, memory: 64MiB, wall: 10m}", append([]string{"work", "memory", "output", "wall", "deadline"}, more...)...)
+	return r.keys(at, n, "{work: 20G, memory: 64MiB, wall: 10m}", append([]string{"work", "memory", "output", "tensors", "wall", "deadline"}, more...)...)
 }
 
 func (r *yamlReader) limitValues(at string, n *yaml.Node, k map[string]*yaml.Node, base task.Limits) task.Limits {
@@ -127,6 +127,7 @@ func (r *yamlReader) limitValues(at string, n *yaml.Node, k map[string]*yaml.Nod
 		Work:     r.amount(at+".work", k["work"], quantity.Work, base.Work, "an instruction count, such as 20G"),
 		Memory:   r.amount(at+".memory", k["memory"], ParseMemory, base.Memory, "a size, such as 64MiB"),
 		Output:   r.amount(at+".output", k["output"], quantity.Bytes, base.Output, "a size, such as 1MiB"),
+		Tensors:  r.amount(at+".tensors", k["tensors"], quantity.Bytes, 0, "a size, such as 10GiB"),
 		Wall:     r.duration(at+".wall", k["wall"], base.Wall),
 		Deadline: r.duration(at+".deadline", k["deadline"], base.Deadline),
 	}

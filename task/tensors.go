@@ -18,6 +18,11 @@ func UsesTensors(meter uint16) bool { return meter == MeterTensors || meter == M
 // takes no memory, and so may be as large as a model.
 func Streams(meter uint16, size int64) bool { return UsesTensors(meter) && size >= PiecesFrom }
 
+// StreamsInput reports whether Streams holds for one of the task's inputs, and a client can fetch it piece by piece.
+func (t *Task) StreamsInput(in InputRange) bool {
+	return Streams(t.Meter, in.Length) && !in.Pieces.IsZero()
+}
+
 // TotalMemory returns the bytes of a program's memory and of its tensors together.
 func (l Limits) TotalMemory() uint64 {
 	return min(l.Memory, MaxNativeMemory) + min(l.Tensors, MaxTensors)

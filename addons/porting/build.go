@@ -100,7 +100,7 @@ func (c *BuildCommand) showModule(a *app, r *trial.Build) {
 	} else {
 		a.Item("vectors", "not used")
 	}
-	if wasm.Multiplies(r.Meter) && !wasm.Large(r.Meter) { // every large program has a meter that allows products
+	if wasm.MeterUnder(wasm.W1, r.Meter) == wasm.MatrixMeter { // later meters allow products whether or not a program has any
 		a.Item("matrices", "multiplied on the volunteer's CPU or GPU, at native speed")
 	}
 	a.Item("saved", "%s", savedTexts[r.Saved])

@@ -46,7 +46,7 @@ func (c *taskRunCommand) Run(a *app) error {
 	q := sandbox.Request{
 		Module: p.Module, Meter: p.Meter, Args: c.Args, Seed: c.Seed, Inputs: slices.Clone(inputs.Files), Stdin: inputs.Stdin,
 		Limits: task.Limits{
-			Work: c.work(), Memory: uint64(c.Memory), Output: uint64(c.Output),
+			Work: c.work(), Memory: uint64(c.Memory), Output: uint64(c.Output), Tensors: uint64(c.Tensors),
 			Wall: task.Millis(c.Wall.Milliseconds()), Deadline: task.MaxDeadline,
 		},
 	}

@@ -35,6 +35,7 @@ type taskRunCommand struct {
 	Work    *workFlag      `help:"Limit on counted instructions, such as 20M or 1G; for a native program, on nanoseconds of CPU time. Default: 1T; 20T for a script." placeholder:"N" group:"Limits:"`
 	Memory  cli.Size       `help:"Limit on the program's memory, in MiB or with a unit, such as 64MiB. Default: 1024." default:"1024" placeholder:"SIZE" group:"Limits:"`
 	Output  cli.Size       `help:"Limit on the program's outputs, in MiB or with a unit, such as 10kB. Default: 64." default:"64" placeholder:"SIZE" group:"Limits:" rare:""`
+	Tensors cli.Size       `help:"Limit on the program's tensors, in MiB or with a unit, such as 10GiB. Default: 0." placeholder:"SIZE" group:"Limits:" rare:""`
 	Wall    time.Duration  `help:"Limit on wall-clock time." default:"1h" group:"Limits:"`
 	Engine  sandbox.Engine `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME" rare:""`
 	GPU     bool           `name:"gpu" help:"Compute matrix products on the GPU, even if that is slower. The result is the same. Linux only." rare:""`
@@ -68,7 +69,7 @@ func (c *taskRunCommand) work() uint64 {
 }
 
 // taskRunFlags are suggested if one of the program's arguments looks like a misplaced flag.
-var taskRunFlags = []string{"--in", "--stdin", "--env", "--mkdir", "--out", "--seed", "--work", "--memory", "--output", "--wall", "--engine", "--gpu", "--contract", "--package", "--runtime", "--requirements", "--with", "--native", "--upgrade", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help", "--help-all"}
+var taskRunFlags = []string{"--in", "--stdin", "--env", "--mkdir", "--out", "--seed", "--work", "--memory", "--output", "--tensors", "--wall", "--engine", "--gpu", "--contract", "--package", "--runtime", "--requirements", "--with", "--native", "--upgrade", "--checkpoint", "--checkpoint-every", "--state", "--json", "--help", "--help-all"}
 
 // parseArgs removes the -- before the program's arguments. If there is no --, it rejects arguments that look like
 // flags, because they were probably meant for sheaf.
@@ -103,6 +104,9 @@ func (c *taskRunCommand) checkLimits() error {
 	}
 	if uint64(c.Output) > task.MaxOutput {
 		return terminal.Usagef("--output %s: expected 0 to %d MiB", c.Output, task.MaxOutput>>20)
+	}
+	if uint64(c.Tensors) > task.MaxTensors {
+		return terminal.Usagef("--tensors %s: expected 0 to %d MiB", c.Tensors, task.MaxTensors>>20)
 	}
 	return c.Memory.CheckMemory()
 }
@@ -140,6 +144,8 @@ func (c *taskRunCommand) checkProgram(p program) error {
 		return terminal.Usagef("--image-version: expected 1 to %d, but got %d", task.NewestImage, c.ImageVersion)
 	case native && c.GPU:
 		return terminal.Usagef("--gpu: %s is a native program, but only WebAssembly programs can use a GPU; omit the flag", c.Program)
+	case c.Tensors > 0 && !task.UsesTensors(p.Meter):
+		return terminal.Usagef("--tensors: %s does not use tensors; omit the flag", c.Program)
 	case need > limit:
 		smaller := ""
 		if p.script == nil {

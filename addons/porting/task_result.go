@@ -156,7 +156,7 @@ func (c *taskRunCommand) explain(err error) error {
 	case errors.Is(err, sandbox.ErrNoCheckpoint):
 		return terminal.Usagef("%s is not a Sheaf checkpoint; give --checkpoint an existing checkpoint or a new file name", c.Checkpoint)
 	case errors.Is(err, sandbox.ErrOtherCheckpoint):
-		return fmt.Errorf("%s is a checkpoint from another run: the program, arguments, inputs, seed, --contract, --memory, --output or Sheaf version differ; "+
+		return fmt.Errorf("%s is a checkpoint from another run: the program, arguments, inputs, seed, --contract, --memory, --output, --tensors or Sheaf version differ; "+
 			"to resume from it, use the original command; %s", c.Checkpoint, anew)
 	case errors.Is(err, sandbox.ErrCheckpoint):
 		return fmt.Errorf("%s: %w; %s", c.Checkpoint, err, anew)

@@ -294,7 +294,7 @@ func (d *Dispatcher) begin(c *contact) (repeated bool, answer state.Answer, err 
 			Native: c.exchange.Native, Class: c.exchange.Facts.Class(), Prefer: c.exchange.Prefer, Referee: h.Referee,
 			Region: c.exchange.Facts.Region, Now: now, Meter: c.exchange.Meter, MatrixSpeed: c.exchange.MatrixSpeed,
 			ImageRoom: c.exchange.ImageRoom, Cores: int(c.exchange.Facts.Cores), Widest: int(c.exchange.Widest),
-			Apps: c.exchange.Apps, GPUs: c.exchange.GPUs, Strict: c.exchange.StrictImages,
+			Apps: c.exchange.Apps, GPUs: c.exchange.GPUs, Strict: c.exchange.StrictImages, TensorRoom: c.exchange.TensorRoom,
 			Key: s.Account(h.Account).Key, Site: s.Cluster().Trusts(h.Account), Private: c.exchange.Private,
 		}
 		c.host.Machine = s.Cluster().Voter(h.Account, c.exchange.Facts.Machine).Machine

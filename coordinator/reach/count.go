@@ -46,6 +46,7 @@ func (f *Fleet) count(project string, needs *protocol.Needs, now task.Millis) pr
 func (f *Fleet) sift(v *protocol.ReachView, offers []*offer, project string, needs *protocol.Needs) []*offer {
 	platform := task.PlatformOf(needs.Meter)
 	native := platform.Native()
+	tensors := task.UsesTensors(needs.Meter)
 	grant, app := f.grant(project, native), f.grant(project+"/"+needs.App, true)
 	client, disk := schedule.Minimums(needs)
 	able := offers[:0]
@@ -59,7 +60,7 @@ func (f *Fleet) sift(v *protocol.ReachView, offers []*offer, project string, nee
 			v.Unable.CPU++
 		case needs.App != "" && o.cores == 0: // most likely a BOINC client
 			v.Unable.Consent++
-		case o.outdated || o.meter < client || needs.Cores > 0 && o.cores == 0 || needs.Strict && !o.strict:
+		case o.outdated || o.meter < client || needs.Cores > 0 && o.cores == 0 || needs.Strict && !o.strict || tensors && o.tensorRoom == 0:
 			v.Unable.Client++
 		case o.memory != 0 && o.memory < needs.Memory:
 			v.Unable.Memory++
@@ -67,7 +68,7 @@ func (f *Fleet) sift(v *protocol.ReachView, offers []*offer, project string, nee
 			v.Unable.Cores++
 		case !o.allows(grant, native):
 			v.Unable.Consent++
-		case o.imageRoom < disk: // machines report their room only once they allow native programs
+		case tensors && o.tensorRoom < disk, !tensors && o.imageRoom < disk: // machines report room for images only once they allow native programs
 			v.Unable.Disk++
 		default:
 			able = append(able, o)

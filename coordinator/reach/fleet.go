@@ -54,17 +54,18 @@ type offer struct {
 }
 
 type traits struct {
-	class     task.Class
-	country   task.Region
-	memory    uint64 // 0 if the machine does not say
-	cores     int    // 0 if it runs no task with a workspace
-	imageRoom uint64
-	grantSum  uint64 // detects changed permissions without an allocation
-	voter     voters.Voter
-	meter     uint16
-	allowAll  bool
-	outdated  bool
-	strict    bool // its client knows task.Image.Strict
+	class      task.Class
+	country    task.Region
+	memory     uint64 // 0 if the machine does not say
+	cores      int    // 0 if it runs no task with a workspace
+	imageRoom  uint64
+	tensorRoom uint64
+	grantSum   uint64 // detects changed permissions without an allocation
+	voter      voters.Voter
+	meter      uint16
+	allowAll   bool
+	outdated   bool
+	strict     bool // its client knows task.Image.Strict
 }
 
 // NewFleet returns a fleet with no machines.
@@ -103,7 +104,7 @@ func (f *Fleet) Note(h *schedule.Host, outdated bool) {
 		return
 	}
 	t := traits{
-		class: h.Class, country: h.Region.Country(), memory: h.Memory, imageRoom: h.ImageRoom,
+		class: h.Class, country: h.Region.Country(), memory: h.Memory, imageRoom: h.ImageRoom, tensorRoom: h.TensorRoom,
 		voter: h.Voter(true), meter: h.Meter, allowAll: h.AllowAll, outdated: outdated, strict: h.Strict,
 	}
 	if h.Widest > 0 {

@@ -21,6 +21,11 @@ func (c *checker) publish(p *protocol.Publish) (state.Command, error) {
 	if wasm.ContractOf(p.Meter) == "" && !task.PlatformOf(p.Meter).Native() {
 		return nil, protocol.Refuse(protocol.CodeInvalid, "this cluster supports meter versions %s, but the build uses version %d; publish it with the same sheaf release as the coordinator", wasm.KnownMeters, p.Meter)
 	}
+	var version uint16
+	c.Node.View(func(v *state.State) { version = v.Version() })
+	if task.UsesTensors(p.Meter) && version < 5 {
+		return nil, protocol.Refuse(protocol.CodeInvalid, "the program uses tensors, which need cluster version 5; ask the operator to upgrade all coordinators")
+	}
 	if err := checkHandles(p.Project, p.App); err != nil {
 		return nil, err
 	}

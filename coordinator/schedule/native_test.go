@@ -167,6 +167,20 @@ func TestStrictImagesNeedClientsThatKnowThem(t *testing.T) {
 	}
 }
 
+func TestTensorsNeedRoomForTheModel(t *testing.T) {
+	for room, want := range map[uint64]task.Reason{0: task.ReasonOutdated, 5<<30 - 1: task.ReasonImage, 5 << 30: task.ReasonNone} {
+		c, j, host := natives(1)
+		j.Meter = task.MeterTensors
+		j.Disk = 5 << 30
+		h := host(1, "amd64-v3")
+		h.Meter = task.ImageSupport
+		h.TensorRoom = room
+		if picks, why := For(c, NewOverlay(), h, 1, c.rnd.Uint64N); why != want {
+			t.Errorf("with %d bytes: got %v because %q, want %q", room, picks, why, want)
+		}
+	}
+}
+
 func TestWideTasksCountAsTheirCores(t *testing.T) {
 	for _, want := range []struct {
 		widest, picks int

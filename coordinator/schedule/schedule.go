@@ -296,6 +296,10 @@ func (c *contact) unable(j *job) task.Reason {
 		return task.ReasonMemory
 	case j.clientNeeded() > c.host.Meter, j.Cores > 0 && c.host.Widest == 0, j.Strict && !c.host.Strict:
 		return task.ReasonOutdated
+	case task.UsesTensors(j.Meter) && c.host.TensorRoom == 0:
+		return task.ReasonOutdated
+	case task.UsesTensors(j.Meter) && j.Disk > c.host.TensorRoom:
+		return task.ReasonImage
 	case j.Cores > c.host.Widest:
 		return task.ReasonCores
 	}

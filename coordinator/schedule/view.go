@@ -90,7 +90,7 @@ type JobFacts struct {
 	Scratch   uint64     // with an App: bytes that are not part of Memory, because BOINC clients keep them on disk
 	App       string     // see protocol.Needs
 	Cores     int        // see protocol.Needs
-	Disk      uint64     // bytes that its image needs there; 0: it has none
+	Disk      uint64     // see protocol.Needs
 	AnyClass  bool       // results of different machines can be compared, be they of a native program
 	Pinned    bool       // it is judged by the rules for pinned images
 	Pool      pinned.Set // if so: the classes that check each other
@@ -143,6 +143,7 @@ type Host struct {
 	Meter       uint16                // the newest version that its client knows; 0: the first
 	MatrixSpeed uint32                // as it says itself, in GOP/s
 	ImageRoom   uint64                // bytes of its disk that an image may take
+	TensorRoom  uint64                // see protocol.Exchange
 	Strict      bool                  // its client knows task.Image.Strict
 }
 

@@ -243,7 +243,7 @@ func (s *Trust) Stalled(stage task.StageID) *Stall {
 	stall := &Stall{
 		Project: s.registry.projects.At(s.work.jobOf(stage).Project).Name,
 		Native:  s.work.Native(stage),
-		Memory:  s.work.limitsOf(stage).Memory,
+		Memory:  s.work.limitsOf(stage).TotalMemory(),
 		App:     s.work.boincApp(stage),
 	}
 	seen := 0

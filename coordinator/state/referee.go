@@ -72,7 +72,7 @@ func (s *Trust) refereed(stage task.StageID, processor string) bool {
 	}
 	for _, id := range s.registry.projects.At(s.work.jobOf(stage).Project).Referees {
 		h := s.registry.hosts.At(id)
-		if s.cluster.Now-h.Seen < wait && (h.Facts.Memory == 0 || h.Facts.Memory >= s.work.limitsOf(stage).Memory) &&
+		if s.cluster.Now-h.Seen < wait && (h.Facts.Memory == 0 || h.Facts.Memory >= s.work.limitsOf(stage).TotalMemory()) &&
 			(processor == "" || processor == h.Facts.Arch) && !s.stillErrs(stage, id) {
 			return true
 		}

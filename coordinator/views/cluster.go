@@ -31,6 +31,9 @@ func (s *Reader) ClusterView() protocol.ClusterView {
 			v.Private = true
 			v.Logs = true
 		}
+		if v.Supported >= 5 {
+			v.NewestMeter = wasm.NewestMeter
+		}
 		v.MembersOnly = st.Cluster().MembersOnly
 		v.Unconfirmed = st.Cluster().Unconfirmed
 		agreed := st.Cluster().Partners

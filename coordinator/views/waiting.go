@@ -116,7 +116,7 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 		return why, ""
 	case spec.BOINCOf(st.Level) != nil:
 		return fmt.Sprintf("The job is waiting for BOINC clients that have a version of %s, enough memory and disk space, and their owners' consent.", spec.BOINC.Name), join
-	case protocol.NeedsOf(spec, st.Level).Disk > 0:
+	case native.Native() && protocol.NeedsOf(spec, st.Level).Disk > 0:
 		return fmt.Sprintf("The job is waiting for volunteers who allow native programs from project %s, run Linux on %s, and have %s of disk space for the job's image and inputs.",
 			project, native.Arch, mebibytes(protocol.NeedsOf(spec, st.Level).Disk)), join + "; sheaf client doctor shows a machine's image size limit, which depends on disk_mib"
 	case native.Native():
@@ -129,6 +129,9 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 		return fmt.Sprintf("The job is waiting for a volunteer with clean power; after %s, any volunteer can run it.", clock(v.Shares.Due(n), "2 January, 15:04 UTC")), join
 	case there.online && there.othersWait(j.Account):
 		return waitsForTurn(v, j, missing)
+	}
+	if disk := protocol.NeedsOf(spec, st.Level).Disk; disk > 0 {
+		join += "; each must have room for " + mebibytes(disk) + " of inputs, which depends on disk_mib"
 	}
 	if meter := spec.MeterOf(st.Level); there.online && (meter > wasm.BaseMeter || st.Level == 0 && (spec.Stdin != "" || spec.Setup != nil)) {
 		join += "; if such a volunteer is online but gets no tasks, their machine may be busy or too small, or their version of Sheaf may be too old for this job"
@@ -154,6 +157,10 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 	if proved {
 		quorum, needs = 2, "another account to check its proof"
 	}
+	smaller := "a lower limits.memory"
+	if spec.LimitsOf(level).Tensors > 0 {
+		smaller = "a smaller model or a lower limits.tensors"
+	}
 	switch {
 	case accounts == 0 && there.retired:
 		return "All volunteers' machines have left, or their batch allocations have ended.", join
@@ -166,7 +173,7 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 			"More volunteer accounts, or resubmitting with a lower check.replicate."
 	case roomy < quorum:
 		return fmt.Sprintf("Each task needs %s of memory and %s; %d of the accounts can offer that much memory (the others offer up to %s).", mebibytes(memory), needs, roomy, mebibytes(there.below(memory))),
-			"Resubmitting with a lower limits.memory, or volunteers who offer more memory (sheaf client --memory)."
+			"Resubmitting with " + smaller + ", or volunteers who offer more memory (sheaf client --memory)."
 	case spec.MeterOf(level) == task.MeterPinnedAMD64 && there.pinnable < quorum:
 		return fmt.Sprintf("Each task needs %s with Linux and a CPU of x86-64 level 3 (AVX2), but the cluster has only %d.", needs, there.pinnable), join
 	case native.Native() && !spec.AnyClass(level) && checkers < quorum:

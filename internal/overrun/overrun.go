@@ -32,6 +32,8 @@ func Find(l task.Limits, meter uint16, exit task.Exit, message string) Limit {
 	switch {
 	case exit == task.ExitWorkLimit:
 		return Limit{"work", WorkText(l.Work, native)}
+	case exit == task.ExitTensorLimit:
+		return upTo(l.Tensors, task.MaxTensors, Limit{"tensors", quantity.ExactBytesText(l.Tensors) + " of tensors"})
 	case exit == task.ExitOutputLimit:
 		return upTo(l.Output, task.MaxOutput, Limit{"output", output})
 	case native && outOfSpace.MatchString(message):

@@ -46,6 +46,9 @@ type Runner struct {
 	// Group, where it is not nil, has the kernel hold each child to its memory and its threads.
 	Group Group
 
+	// Admit, where it is not nil, waits until the machine has so many bytes of memory for a program with tensors.
+	Admit func(ctx context.Context, memory uint64) (release func(), err error)
+
 	// Code, where it is not nil, keeps machine code from one run to the next.
 	Code *CodeCache
 
@@ -78,6 +81,13 @@ func (r Runner) Run(ctx context.Context, q Request, onProgress func(Progress)) (
 	}
 	if err := q.hashInputs(ctx); err != nil {
 		return Outcome{}, err
+	}
+	if r.Admit != nil && q.Limits.Tensors > 0 {
+		release, err := r.Admit(ctx, q.Limits.TotalMemory())
+		if err != nil {
+			return Outcome{}, interrupted(ctx)
+		}
+		defer release()
 	}
 	current := run{Runner: r, order: order{Request: q}, onProgress: onProgress}
 	current.guard = stopGuard{native: q.native(), batch: r.Batch, warned: slurmWarning()}

@@ -152,13 +152,17 @@ func (r *Reach) obstacles() (lines []string) {
 	if task.IsImage2(r.needs.Meter) {
 		upgrade += ", or a system setting that sheaf client doctor explains"
 	}
+	moreMemory, diskUse := "limits.scratch", "the image and inputs, or cannot run images"
+	if task.UsesTensors(r.needs.Meter) {
+		moreMemory, diskUse = "limits.tensors", "the inputs"
+	}
 	add(r.Unable.Consent, "does", "do", "not allow "+permission)
 	add(r.Unable.System, "does", "do", "not run Linux on "+task.PlatformOf(r.needs.Meter).Arch)
 	add(r.Unable.CPU, "has", "have", "a CPU below x86-64 level 3 (AVX2)")
 	add(r.Unable.Client, "needs", "need", upgrade)
-	add(r.Unable.Memory, "offers", "offer", "less than "+quantity.BytesText(r.needs.Memory)+" of memory per task (limits.memory, plus any limits.scratch)")
+	add(r.Unable.Memory, "offers", "offer", "less than "+quantity.BytesText(r.needs.Memory)+" of memory per task (limits.memory, plus any "+moreMemory+")")
 	add(r.Unable.Cores, "offers", "offer", fmt.Sprintf("fewer than %d cores (limits.cores)", r.needs.Cores))
-	add(r.Unable.Disk, "lacks", "lack", quantity.BytesText(r.needs.Disk)+" of disk space for the image and inputs, or cannot run images")
+	add(r.Unable.Disk, "lacks", "lack", quantity.BytesText(r.needs.Disk)+" of disk space for "+diskUse)
 	add(r.Unable.Region, "is", "are", "outside the required regions (regions.require)")
 	add(r.Unknown, "has", "have", "not reported to the cluster's current leader yet")
 	return lines

@@ -32,6 +32,8 @@ func (a *Account) checkFeatures(ctx context.Context, jobs []*task.JobSpec) error
 		switch {
 		case job.Image != nil && job.Image.Strict:
 			return a.requireVersion5(ctx, "this job's image version")
+		case task.UsesTensors(job.Meter):
+			return a.requireVersion5(ctx, "this release's language models and other programs with tensors")
 		case job.Joins != nil:
 			return a.requireVersion5(ctx, "joining the files of a split job safely")
 		case job.Private != nil && job.Private.PublicAfter != 0:

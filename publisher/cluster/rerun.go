@@ -28,6 +28,9 @@ func runAgain(t *task.Task) string {
 	if t.Limits.Output != 64<<20 { // the default
 		words = append(words, "--output "+quantity.SizeFlagText(t.Limits.Output))
 	}
+	if t.Limits.Tensors > 0 {
+		words = append(words, "--tensors "+quantity.SizeFlagText(t.Limits.Tensors))
+	}
 	if wall := time.Duration(t.Limits.Wall) * time.Millisecond; wall != time.Hour { // the default
 		words = append(words, "--wall "+wall.String())
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/containers"
 	"github.com/sheafgrid/sheaf/addons/containers/container"
 	"github.com/sheafgrid/sheaf/addons/cpython/sandboxed"
+	"github.com/sheafgrid/sheaf/addons/desktop/machine"
 	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/addons/python/trials"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
@@ -24,6 +25,9 @@ import (
 func extensions() sandbox.Extensions {
 	return sandbox.Extensions{Native: container.Runtime{}, Card: gpu.Attach}
 }
+
+// ownMemory returns how many bytes of this machine's memory tasks may use, or 0 if that is unknown.
+func ownMemory() uint64 { return machine.ForTasks(0).Memory }
 
 // addNative lets a runner run the user's own native programs and images.
 func addNative(r *sandbox.Runner, say func(format string, args ...any)) {

@@ -2,9 +2,12 @@ package local
 
 import (
 	"bytes"
+	"context"
 	"path/filepath"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
@@ -28,6 +31,7 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 	}
 	r.Compiled = sync.OnceFunc(func() { say("compiled enough to start") })
 	r.CompiledUnit = unitProgress(say)
+	r.Admit = admitWithin(ownMemory())
 	addNative(&r, say)
 	if cache := userdir.Cache(); cache != "" {
 		r.Code = sandbox.NewCodeCache(filepath.Join(cache, "code"), userdir.CodeCacheSize)
@@ -39,6 +43,16 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 	}
 	r.Command, err = sandbox.ChildCommand()
 	return r, err
+}
+
+// admitWithin returns a sandbox.Runner's Admit for a machine with so many bytes for tasks, or 0 if that is unknown. Each
+// core would otherwise load its own copy of a model. A task that needs more than all the room runs alone.
+func admitWithin(room uint64) func(context.Context, uint64) (func(), error) {
+	free := semaphore.NewWeighted(int64(room))
+	return func(ctx context.Context, memory uint64) (func(), error) {
+		taken := int64(min(memory, room))
+		return func() { free.Release(taken) }, free.Acquire(ctx, taken)
+	}
 }
 
 // unitProgress returns a function that counts the parts that are compiled while tasks run. It reports the count whenever

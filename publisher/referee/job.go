@@ -155,8 +155,9 @@ func (j *job) close() {
 // patient reports whether the user has asked for a sample of a certain size, which no budget may cut short.
 func (j *job) patient() bool { return j.strict || j.asked() || j.record.Sample > 0 }
 
-// maxForeignInputs is how much a standing referee downloads for one job, in bytes.
-const maxForeignInputs = 8 << 30
+// maxForeignInputs returns how much a standing referee downloads for the job, in bytes. That always covers a model, whose
+// files have at most four bytes for each byte of its tensors.
+func (j *job) maxForeignInputs() uint64 { return 8<<30 + 4*j.spec.Limits.Tensors }
 
 // prepare checks that this machine can repeat the level's tasks, and finds its units.
 func (s *sampler) prepare(ctx context.Context) error {

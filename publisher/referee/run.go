@@ -19,7 +19,7 @@ import (
 // largestInput bounds the size of a program or an input, in bytes.
 func (j *job) largestInput() int64 {
 	if j.spec.Split.Kind == task.SplitExams { // its tasks name their own inputs
-		return maxForeignInputs
+		return int64(j.maxForeignInputs())
 	}
 	return int64(max(protocol.Counted(j.spec).Inputs, wasm.MaxLargeBytes))
 }

@@ -211,7 +211,7 @@ func (h *hearing) open(ctx context.Context) (err error) {
 	if err := j.takeRecord(ctx); err != nil {
 		return err
 	}
-	if size := protocol.Counted(j.spec).Inputs; size > maxForeignInputs && h.scope.Job.IsZero() && !j.patient() {
+	if size := protocol.Counted(j.spec).Inputs; size > j.maxForeignInputs() && h.scope.Job.IsZero() && !j.patient() {
 		return fmt.Errorf("its inputs have %s, too much for a standing referee", quantity.BytesText(size))
 	}
 	if h.level >= j.spec.Levels() {

@@ -179,7 +179,7 @@ const (
 func (j *Job) MemoryBound() (bytes int64) {
 	for i := range j.Attempts {
 		t := &j.Attempts[i].Task
-		need := ownMemory + int64(min(t.Limits.Memory, task.MaxMemory)+min(t.Limits.Output, task.MaxOutput)) + inputBytes(t)
+		need := ownMemory + int64(min(t.Limits.Memory, task.MaxMemory)+min(t.Limits.Tensors, task.MaxTensors)+min(t.Limits.Output, task.MaxOutput)) + inputBytes(t)
 		if wasm.Large(t.Meter) {
 			need = max(need+2*wasm.MaxLargeBytes, wasm.LargeMemory) // while it runs, and while it is compiled
 		}
@@ -211,7 +211,9 @@ func (j *Job) DiskBound() int64 {
 
 func inputBytes(t *task.Task) (n int64) {
 	for _, in := range t.Inputs {
-		n += in.Length
+		if !t.StreamsInput(in) {
+			n += in.Length
+		}
 	}
 	return n
 }

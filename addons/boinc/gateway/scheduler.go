@@ -222,6 +222,9 @@ func (s *Server) translate(c *contact) *protocol.Exchange {
 	if c.application != nil {
 		x.Meter = c.application.Meter
 	}
+	if x.Meter >= wasm.FolderTensorMeter {
+		x.TensorRoom = uint64(max(c.disk()-leastDisk, 1))
+	}
 	if c.tooSmallForLarge() {
 		x.Meter = min(x.Meter, task.SetupSupport)
 	}

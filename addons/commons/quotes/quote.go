@@ -51,7 +51,7 @@ func Ask(ctx context.Context, f *trial.Report, a *account.Account) (q Quote, err
 		q.Regions = spec.Regions.Require
 	}
 	q.Counted.Credit, q.Counted.Tasks = uint64(math.Ceil(f.Whole.Credits)), q.Attempts
-	err = a.Remote.GetSignedJSON(ctx, protocol.QuotePath(f.Project, q.Counted.Credit, spec.Limits.Memory, spec.Meter), &q.Cluster, a.Key)
+	err = a.Remote.GetSignedJSON(ctx, protocol.QuotePath(f.Project, q.Counted.Credit, spec.Limits.TotalMemory(), spec.Meter), &q.Cluster, a.Key)
 	if err != nil {
 		return q, err
 	}

@@ -14,10 +14,11 @@ import (
 
 // LimitFlags override the limits of a job's tasks.
 type LimitFlags struct {
-	Work   string `help:"Limit on a task's instructions, such as 50T." placeholder:"N" group:"Limits:"`
-	Memory string `help:"Limit on a task's memory, such as 1GiB." placeholder:"SIZE" group:"Limits:"`
-	Output string `help:"Limit on a task's outputs, such as 100MiB." placeholder:"SIZE" group:"Limits:" rare:""`
-	Wall   string `help:"Limit on a task's wall-clock time, such as 4h." placeholder:"TIME" group:"Limits:"`
+	Work    string `help:"Limit on a task's instructions, such as 50T." placeholder:"N" group:"Limits:"`
+	Memory  string `help:"Limit on a task's memory, such as 1GiB." placeholder:"SIZE" group:"Limits:"`
+	Output  string `help:"Limit on a task's outputs, such as 100MiB." placeholder:"SIZE" group:"Limits:" rare:""`
+	Tensors string `help:"Limit on a task's tensors, such as 10GiB. For a language model, Sheaf chooses it." placeholder:"SIZE" group:"Limits:" rare:""`
+	Wall    string `help:"Limit on a task's wall-clock time, such as 4h." placeholder:"TIME" group:"Limits:"`
 }
 
 // ChangeLimits applies the flags that are set.
@@ -26,6 +27,7 @@ func (f *LimitFlags) ChangeLimits(l *task.Limits) error {
 		setLimit(&l.Work, "--work", f.Work, quantity.Work),
 		setLimit(&l.Memory, "--memory", f.Memory, publisher.ParseMemory),
 		setLimit(&l.Output, "--output", f.Output, quantity.Bytes),
+		setLimit(&l.Tensors, "--tensors", f.Tensors, quantity.Bytes),
 		setLimit(&l.Wall, "--wall", f.Wall, publisher.ParseDuration),
 	)
 	if f.Wall != "" {

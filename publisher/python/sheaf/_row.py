@@ -18,6 +18,7 @@ ADVICE = {  # by the setting of the limit that a task has reached
     "work": 'Raise the limit with cluster.options(limits={"work": "100T"}), or make tasks smaller.',
     "output": 'Raise the limit with cluster.options(limits={"output": "256MiB"}), or return less data.',
     "memory": 'Raise the limit with cluster.options(limits={"memory": "4GiB"}), which is the most, or use less data.',
+    "tensors": 'Raise the limit with cluster.options(limits={"tensors": "16GiB"}).',
     "wall": 'Raise the limit with cluster.options(limits={"wall": "4h", "deadline": "8h"}), or make tasks smaller.',
 }
 MAX_LOSSES = 10  # warnings about one result
