@@ -72,6 +72,7 @@ type planner struct {
 	environment *software.Environment // set by chooseSoftware, if the job needs one
 	models      software.Models       // also set by chooseSoftware
 	stockEngine bool                  // models.Engine is Sheaf's, and not the user's own build
+	needs       *modelNeeds           // set by checkRequests, if the model runs on tensors
 	cells       []Blob                // the files in its input columns
 }
 
@@ -141,8 +142,9 @@ func (pl *planner) assemble(ctx context.Context) (*Plan, error) {
 		return nil, err
 	}
 	defer lines.close()
-	native := task.PlatformOf(p.Spec.Meter).Native() && pl.Proof == nil // a proof program reads the inputs too
-	all, err := pl.inputSize("inputs", pl.Inputs, pl.Split.Lines.Path, native && !pl.needsArchive())
+	native := task.PlatformOf(p.Spec.Meter).Native()
+	unlimited := (native || task.UsesTensors(p.Spec.Meter)) && pl.Proof == nil // a proof program reads the inputs too
+	all, err := pl.inputSize("inputs", pl.Inputs, pl.Split.Lines.Path, unlimited && !pl.needsArchive())
 	if err == nil && pl.Reduce != nil {
 		_, err = pl.inputSize("reduce.inputs", pl.Reduce.Inputs, "", false)
 	}
@@ -157,7 +159,7 @@ func (pl *planner) assemble(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := pl.planSetup(ctx, p, archive, all > pl.inputRoom()); err != nil {
+	if err := pl.planSetup(ctx, p, archive, native && all > pl.inputRoom()); err != nil {
 		return nil, err
 	}
 	if pl.Reduce != nil {

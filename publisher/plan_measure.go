@@ -79,6 +79,9 @@ func (c cost) size(items uint64, limits task.Limits) uint64 {
 // measure tries a task with one item, and then larger ones, until their difference shows what an item costs. The cost is
 // zero if the first trial cannot run. WebAssembly's work is counted in instructions, so all machines arrive at the same cost.
 func (pl *planner) measure(ctx context.Context, p *Plan, items, most uint64, sample sampler) (cost, error) {
+	if pl.needs != nil { // a trial could take an hour
+		return pl.needs.cost(), nil
+	}
 	pl.tell("Measuring the program on samples of " + pl.whole.name)
 	one, err := pl.trySample(ctx, p, sample, 1)
 	if err != nil || one.Lost {

@@ -102,6 +102,9 @@ func (pl *planner) planParts(ctx context.Context, p *Plan, requests *list) error
 	if err := s.choosePart(ctx, pl, p, math.MaxInt32); err != nil {
 		return err
 	}
+	if pl.needs != nil {
+		pl.limitTasks(&p.Spec.Limits, p.Spec.Part, requests.size())
+	}
 	requests.perTask = uint32(p.Spec.Part)
 	return pl.planLines(ctx, p, requests, pl.counting(requests.size()))
 }

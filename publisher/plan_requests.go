@@ -66,6 +66,7 @@ func (pl *planner) tryRequests(ctx context.Context, p *Plan, lines *list, size i
 	rest, _ := body.ReadBytes('\n') // the last line may lack its end
 	roomy := *p
 	roomy.Spec.Limits.Memory, roomy.Spec.Args = task.MaxMemory, []string{"--check"}
+	roomy.WantsContents = true
 	loaded, err := pl.trySample(ctx, &roomy, func(trial *Plan, _ uint64) (task.Input, error) {
 		return trial.memoryInput(pl.Split.Lines.Path, append(first, rest...)), nil
 	}, 0)
@@ -73,8 +74,8 @@ func (pl *planner) tryRequests(ctx context.Context, p *Plan, lines *list, size i
 	return loaded, said, err
 }
 
-// checkRequests refuses what no task could answer, warns of bad requests, and sets the default memory limit. To learn all that, it
-// loads the model.
+// checkRequests refuses what no task could answer, warns of bad requests, and sets the default limits on memory. To learn all
+// that, the runtime loads the model, or only its header if the model runs on tensors.
 func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) error {
 	if err := pl.models.CheckRequests(pl.body(ctx, lines)); err != nil {
 		return pl.Unreadable("program", pl.whole.name, err)
@@ -91,8 +92,11 @@ func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) erro
 	case err != nil:
 		return err
 	case loaded.Lost && loaded.Memory == 0: // the trial did not run, which says nothing about the model
+		return nil
 	case strings.HasPrefix(said, noGoodRequest):
 		return pl.Fail("program", "%s: %s", clip(pl.whole.name), terminal.Printable(said))
+	case loaded.Lost && p.Spec.InputBytes() > maxTaskInputs:
+		return pl.Fail("models", "%s cannot be used; a model of over 2 GiB needs an architecture and weights that run on tensors:\n%s", clip(pl.Models[0]), strings.TrimSpace(loaded.Diagnostic))
 	case loaded.Lost:
 		return pl.Fail("models", "%s cannot be used:\n%s", clip(pl.Models[0]), cmp.Or(strings.TrimSpace(loaded.Diagnostic), "loading it exceeded one of the job's limits"))
 	case pl.limitIsDefault("limits", "memory") && pl.ChosenLimits.Memory == 0:
@@ -100,5 +104,5 @@ func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) erro
 	case *limit < loaded.Memory:
 		return pl.Fail("limits.memory", "the model alone needs %s; raise the limit, or leave it to Sheaf", quantity.BytesText(loaded.Memory))
 	}
-	return nil
+	return pl.planTensors(&p.Spec.Limits, loaded)
 }

@@ -1,7 +1,7 @@
 // Package models gives a job the pretrained models that it names. It fetches the files that tasks need from the Hugging
 // Face Hub into the user's own Hugging Face cache, and lays them out as a cache of the same kind among the job's inputs. A
-// script that loads a model by name then works offline, unchanged. For a file of requests, it finds the one GGUF
-// file that llama.wasm is to load.
+// script that loads a model by name then works offline, unchanged. For a file of requests, it finds the GGUF
+// files that llama.wasm is to load.
 //
 // # What it needs from the core
 //

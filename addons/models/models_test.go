@@ -144,7 +144,10 @@ func TestOneGGUFFileIsChosen(t *testing.T) {
 		{"a-Q8_0.gguf a-f16.gguf", "*16.gguf", "a-f16.gguf"},
 		{"a-Q8_0.gguf draft-a-Q8_0.gguf", "a-Q8_0.gguf", "a-Q8_0.gguf"},
 		{"config.json a.gguf", "", "a.gguf"},
-		{"large-Q8_0.gguf large-f16.gguf", "", "too large"},
+		{"large-Q8_0.gguf large-f16.gguf", "", "large-Q8_0.gguf"},
+		{"large-Q4_K_M.gguf large-Q8_0.gguf", "", "large-Q8_0.gguf"},
+		{"a-Q8_0-00001-of-00002.gguf a-Q8_0-00002-of-00002.gguf a-f16.gguf", "", "a-Q8_0-00001-of-00002.gguf a-Q8_0-00002-of-00002.gguf"},
+		{"F16/a-00001-of-00002.gguf F16/a-00002-of-00002.gguf a-Q8_0.gguf", "f16", "F16/a-00001-of-00002.gguf F16/a-00002-of-00002.gguf"},
 		{"a-Q4_0.gguf a-Q5_0.gguf", "", "one of a-Q4_0.gguf"},
 		{"a-Q8_0.gguf", "Q4", "one of a-Q8_0.gguf"},
 		{"model.safetensors", "", "no GGUF file"},
@@ -159,7 +162,11 @@ func TestOneGGUFFileIsChosen(t *testing.T) {
 			files = append(files, file{Name: name, Size: int64(strings.Count(name, "large")) << 31})
 		}
 		got, err := chooseGGUF(revision{Files: files}, k.pattern)
-		if err == nil && (len(got) != 1 || got[0].Name != k.want) || err != nil && !strings.Contains(err.Error(), k.want) {
+		var names []string
+		for _, f := range got {
+			names = append(names, f.Name)
+		}
+		if err == nil && strings.Join(names, " ") != k.want || err != nil && !strings.Contains(err.Error(), k.want) {
 			t.Errorf("%q among %s: got %v, %v; want %q", k.pattern, k.files, got, err, k.want)
 		}
 	}

@@ -13,8 +13,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/publisher/software"
@@ -22,10 +24,11 @@ import (
 	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
-// maxGGUF is what a task's inputs may total, less the room for its requests.
-const maxGGUF = 2<<30 - indexing.MaxLineRange
+// smallModel is the most bytes of a model that runs whatever its architecture, and on most volunteers' machines.
+const smallModel = 2<<30 - indexing.MaxLineRange
 
 // GGUF returns the model for a file of requests. name is a file, relative to dir, or else a Ref to a repository.
+// If that file is a part of a model, the other parts must lie beside it.
 func (s *Store) GGUF(ctx context.Context, dir, name string) (found software.Models, _ error) {
 	local := software.Local(dir, name)
 	info, missing := os.Stat(local)
@@ -34,7 +37,7 @@ func (s *Store) GGUF(ctx context.Context, dir, name string) (found software.Mode
 	case missing == nil && info.IsDir():
 		err = errors.New("it is a directory; name a GGUF file, which llama.cpp's convert_hf_to_gguf.py can make")
 	case missing == nil:
-		err = checkSize(info.Size())
+		err = nil
 	case err != nil || ref.File == "" && isGGUF(name):
 		err = errors.New("there is no such file, and it is not the name of a repository, such as OWNER/NAME")
 	default:
@@ -45,28 +48,60 @@ func (s *Store) GGUF(ctx context.Context, dir, name string) (found software.Mode
 		local, found.Pinned = filepath.Join(s.Cache, rev.path(ref, rev.Files[0])), []software.Package{rev.pin(ref)}
 		found.Public = rev.publicDigests()
 	}
-	found.Inputs = []software.Input{{Path: "model.gguf", File: local}}
-	return found, err
+	if err != nil {
+		return found, err
+	}
+	for _, part := range partsOf(local) {
+		if !fsutil.Exists(part) {
+			return found, fmt.Errorf("its part %s is missing; put all parts into one directory", filepath.Base(part))
+		}
+		found.Inputs = append(found.Inputs, software.Input{Path: filepath.Base(part), File: part})
+	}
+	if len(found.Inputs) == 1 { // so that the results do not depend on the file's name
+		found.Inputs[0].Path = "model.gguf"
+	}
+	return found, nil
+}
+
+var partName = lazyregexp.New(`^(.*)-\d{5}-of-(\d{5})\.gguf$`)
+
+// partsOf returns the paths of all files of the model that a file belongs to, in order.
+func partsOf(name string) (parts []string) {
+	m := partName.FindStringSubmatch(name)
+	if m == nil || m[2] == "00000" {
+		return []string{name}
+	}
+	count, _ := strconv.Atoi(m[2]) // it has five digits
+	for n := range count {
+		parts = append(parts, fmt.Sprintf("%s-%05d-of-%s.gguf", m[1], n+1, m[2]))
+	}
+	return parts
+}
+
+// filesOf returns the files of the model whose first file has a name, and their total size.
+func (r *revision) filesOf(name string) (files []file, size int64) {
+	parts := partsOf(name)
+	for _, f := range r.Files {
+		if slices.Contains(parts, f.Name) {
+			files = append(files, f)
+			size += f.Size
+		}
+	}
+	return files, size
 }
 
 func isGGUF(name string) bool { return strings.EqualFold(path.Ext(name), ".gguf") }
 
-func checkSize(size int64) error {
-	if size > maxGGUF {
-		return fmt.Errorf("the model is too large for the sandbox: it has %s; choose a smaller one, or weights with fewer bits", quantity.Excess(size, maxGGUF))
-	}
-	return nil
-}
-
 // companion matches the files that only help a model: projectors for pictures, draft heads and calibration data.
 var companion = lazyregexp.New(`mmproj|imatrix|(mtp|dflash|dspark|eagle3)-`)
 
-// chooseGGUF returns the one file whose name matches the pattern, or has it as a whole word. Without a pattern, it prefers
-// the fastest weights, and takes others only if it knows that the repository has none of those that fit.
+// chooseGGUF returns the files of the one model whose name matches the pattern, or has it as a whole word. Without a
+// pattern, it prefers the fastest weights, and takes others only if it knows that they are the fastest that are small.
 func chooseGGUF(rev revision, pattern string) ([]file, error) {
 	var names []string
 	for _, f := range rev.Files {
-		if isGGUF(f.Name) && (f.Name == pattern || !companion.MatchString(path.Base(f.Name))) {
+		isFirst := !partName.MatchString(f.Name) || strings.Contains(f.Name, "-00001-of-")
+		if isGGUF(f.Name) && isFirst && (f.Name == pattern || !companion.MatchString(path.Base(f.Name))) {
 			names = append(names, f.Name)
 		}
 	}
@@ -79,7 +114,7 @@ func chooseGGUF(rev revision, pattern string) ([]file, error) {
 	case pattern == "" && !rev.partial:
 		wanted = append(wanted, "Q4_K_M", "")
 	}
-	var tooLarge error
+	var large []file
 	for _, word := range wanted {
 		chosen := slices.DeleteFunc(slices.Clone(rev.Files), func(f file) bool {
 			matches, _ := path.Match(word, f.Name)
@@ -89,12 +124,19 @@ func chooseGGUF(rev revision, pattern string) ([]file, error) {
 		if len(chosen) > 1 {
 			break
 		} else if len(chosen) == 1 {
-			if tooLarge = checkSize(chosen[0].Size); tooLarge == nil {
-				return chosen, nil
+			files, size := rev.filesOf(chosen[0].Name)
+			if size <= smallModel {
+				return files, nil
+			}
+			if large == nil {
+				large = files
 			}
 		}
 	}
-	return nil, cmp.Or(tooLarge, fmt.Errorf("end the name with :FILE, where FILE is one of %s", quantity.List(names, 40)))
+	if large != nil {
+		return large, nil
+	}
+	return nil, fmt.Errorf("end the name with :FILE, where FILE is one of %s", quantity.List(names, 40))
 }
 
 // CheckRequests refuses requests that share a custom_id. Other mistakes are left to the tasks, which answer with an error line.

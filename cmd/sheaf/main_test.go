@@ -128,7 +128,7 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 				}
 			}
 			const guests = "../../internal/sandbox/testdata/"
-			for _, program := range []string{guests + "places", guests + "guest", guests + "again", guests + "card", guests + "ported", guests + "bad/import", "testdata/add"} {
+			for _, program := range []string{guests + "places", guests + "guest", guests + "again", guests + "card", guests + "ported", guests + "answers", guests + "bad/import", "testdata/add"} {
 				b, err := os.ReadFile(program + ".wasm")
 				if err != nil {
 					return err
