@@ -27,7 +27,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 
 func TestReferenceHasEveryVariable(t *testing.T) {
 	// Sheaf sets these for its own child processes, or reads them only in tests.
-	private := strings.Fields("ARGUMENT CARD ENVIRONMENT GPU_CONFINED HOST_IMPORTS INPUT KERNEL_LOCKS LOG NATIVE PLANTED PROBE SEED SETTINGS STRICT SUPERVISOR TRANSLATION UPDATE_TRIAL USER")
+	private := strings.Fields("ARGUMENT CARD ENVIRONMENT GPU_CONFINED HOST_IMPORTS INPUT KERNEL_LOCKS LOG NATIVE PLANTED PROBE SEED SETTINGS STRICT SUPERVISOR TENSOR_MEMORY TRANSLATION UPDATE_TRIAL USER")
 	page, err := os.ReadFile("../../docs/reference/README.md")
 	if err != nil {
 		t.Fatal(err)

@@ -24,7 +24,8 @@ func model(rows int) []byte {
 
 func tensorRequest(t *testing.T, in sandbox.InputFile, room uint64, args string) sandbox.Request {
 	q := request(t, strings.Fields("/in/model "+args)...)
-	q.Module, q.Meter = module(t, "tensors"), wasm.TensorMeter
+	q.Module = module(t, "tensors")
+	q.Meter = wasm.TensorMeter
 	q.Limits.Memory = 32 << 20
 	q.Limits.Tensors = room
 	q.Inputs = append(q.Inputs, in)
