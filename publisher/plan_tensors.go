@@ -15,16 +15,17 @@ type modelNeeds struct {
 	Least      uint64 `json:"least"`   // the smallest limit that works
 	LoadWork   uint64 `json:"load_work"`
 	TokenWork  uint64 `json:"token_work"`
-	Longest    uint64 `json:"longest"`     // tokens that one sequence may have
-	Requests   uint64 `json:"requests"`    // the good ones among those that were checked
-	Tokens     uint64 `json:"tokens"`      // of their prompts and their expected answers
-	MostTokens uint64 `json:"most_tokens"` // that one of them can reach
+	MostWork   uint64 `json:"most_token_work"` // for a token that is alone in its batch, at the end of the longest sequence
+	Longest    uint64 `json:"longest"`         // tokens that one sequence may have
+	Requests   uint64 `json:"requests"`        // the good ones among those that were checked
+	Tokens     uint64 `json:"tokens"`          // of their prompts and their expected answers
+	MostTokens uint64 `json:"most_tokens"`     // that one of them can reach
 
 	start float64 // the work of a task before its first request
 }
 
 const (
-	restarts = 3 // a request may cost this many times its tokens, because growing answers are restarted
+	restarts = 2 // a request may cost this many times as much, because growing answers are restarted
 
 	// The expected bytes of an answer. Limits have partMargin times as much, which covers embeddings and logprobs.
 	answerBytes = 8 << 10
@@ -75,7 +76,7 @@ func (pl *planner) limitTasks(l *task.Limits, requests uint64, fileBytes int64) 
 	if fileBytes > checkedBytes {
 		tokens = max(tokens, pl.needs.Longest)
 	}
-	work := 2*pl.needs.start + restarts*float64(requests)*float64(tokens)*float64(pl.needs.TokenWork)
+	work := 2*pl.needs.start + restarts*float64(requests)*float64(tokens)*float64(pl.needs.MostWork)
 	work = min(work, float64(task.MaxWork))
 	if pl.limitIsDefault("limits", "work") && pl.ChosenLimits.Work == 0 {
 		l.Work = max(l.Work, uint64(work))

@@ -1,12 +1,16 @@
 # shellcheck shell=bash
 # llama.cpp in the sandbox.
 
-check short requests "$PROGRAM" deploy/llama/testdata/test_tiny.py
+check short requests "$PROGRAM" deploy/llama/testdata/test_{tiny,architectures}.py
 requests() {
-  need python3
+  need python3 zstd
   need_sheaf
   step "requests, schemas and refusals, with a tiny model"
   SHEAF=$BUILT/sheaf python3 deploy/llama/testdata/test_tiny.py
+
+  step "each architecture on tensors, against upstream's back end"
+  zstdcat addons/cpython/builtin/llama.wasm.zst >"$OUTPUT/llama.wasm"
+  SHEAF=$BUILT/sheaf LLAMA=$OUTPUT/llama.wasm python3 deploy/llama/testdata/test_architectures.py
 }
 
 check long answers "$RUNTIME $SANDBOX" deploy/llama go:addons/models examples/{language,local.sh,three.sh,models/requirements.txt}

@@ -16,7 +16,7 @@ check short cpython --committed "$(built python)" ':(glob)deploy/python/*.sh' de
 cpython() { rebuild python; }
 
 # sheaf c++ is the compiler's driver.
-check short llama --committed "$(built llama)" deploy/llama/{build.sh,Makefile,include,src} publisher/toolchain/{toolchain.go,support}
+check short llama --committed "$(built llama)" deploy/llama/{build.sh,Makefile,large-files.patch,include,src} task/tensors/tensors.h publisher/toolchain/{toolchain.go,support}
 llama() {
   need_sheaf
   export SHEAF=$BUILT/sheaf

@@ -14,6 +14,7 @@ import tempfile
 from pathlib import Path
 
 SHAPES = ((128, 12, 16), (32, 128, 32))  # requests, and the tokens in each prompt and each answer
+LIMITS = ("--memory=2GiB", "--tensors=4GiB")
 
 
 def cpu_seconds(command: list[str]) -> float:
@@ -34,7 +35,7 @@ def in_sandbox(module: str, model: str, requests: int, prompt: int, answer: int)
                 body = {"prompt": tokens, "max_tokens": answer + 1, "temperature": 0}  # the last token is never read
                 print(json.dumps({"custom_id": str(i), "url": "/v1/completions", "body": body}), file=file)
         sheaf = os.environ.get("SHEAF", "sheaf")
-        seconds = cpu_seconds([sheaf, "task", "run", module, f"--in={inputs}", f"--out={outputs}", "--memory=2GiB"])
+        seconds = cpu_seconds([sheaf, "task", "run", module, f"--in={inputs}", f"--out={outputs}", *LIMITS])
         answers = map(json.loads, (outputs / "answers.jsonl").read_bytes().splitlines())
         return int(sum(a["response"]["body"]["usage"]["total_tokens"] - 1 for a in answers)) / seconds
 

@@ -5,12 +5,15 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"strings"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/tensor"
+	"github.com/sheafgrid/sheaf/internal/tensor/sample"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -109,4 +112,28 @@ func TestLargeInputsPassThrough(t *testing.T) {
 			t.Errorf("the child held %d MiB", o.Resident>>20)
 		}
 	})
+}
+
+// With -browser, this is also the test of tabs.
+func TestTensorsPassTheSelfTest(t *testing.T) {
+	err := sample.SelfTest(func(l tensor.List, content io.ReaderAt, reply []byte) error {
+		stored, err := io.ReadAll(io.NewSectionReader(content, 0, math.MaxInt64))
+		ops, data := l.Bytes()
+		q := request(t, fmt.Sprint(len(reply)))
+		q.Module = module(t, "list")
+		q.Meter = wasm.TensorMeter
+		q.Limits.Memory = 32 << 20
+		q.Limits.Output = 8 << 20
+		q.Limits.Tensors = sample.Room
+		q.Inputs = append(q.Inputs, file("ops", string(ops)), file("data", string(data)), file("file", string(stored)))
+		o := sameOn(t, compilers(), q)
+		if o.Exit != 0 {
+			t.Fatalf("%v: %s", o.Exit, o.Diagnostic)
+		}
+		copy(reply, o.Contents[0])
+		return err
+	})
+	if err != nil {
+		t.Error(err)
+	}
 }

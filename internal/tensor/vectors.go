@@ -25,9 +25,16 @@ var plain = vectors{rotate, largest, highest, level, total, scale, add, multiply
 
 // rotate applies a Hadamard transform to each group of 32 or more. That spreads the few large values of a row over the others, which
 // would else be rounded to zero. Rotating both factors multiplies their product by the size of a group.
+//
+// Six of every 16 values are negated first. Otherwise the transform would gather a row's mean in a single large value.
 func rotate(x []float32, group int) {
 	for i := 0; i < len(x); i += 4 {
 		four := x[i : i+4 : i+4]
+		if i%16 == 12 {
+			four[0], four[1], four[2] = -four[0], -four[1], -four[2]
+		} else {
+			four[3] = -four[3]
+		}
 		a, b, c, d := four[0]+four[1], four[0]-four[1], four[2]+four[3], four[2]-four[3]
 		four[0], four[1], four[2], four[3] = a+c, b+d, a-c, b-d
 	}

@@ -27,13 +27,15 @@ TEXT ·rotateAVX2(SB), NOSPLIT, $0-32
 	VPBLENDD   $0xaa, Y5, Y6, Y13
 	VPBLENDD   $0xcc, Y5, Y6, Y14
 	VPBLENDD   $0xf0, Y5, Y6, Y15
+	VPBLENDD   $0x88, Y5, Y6, Y11 // the values that are negated first
+	VPBLENDD   $0x78, Y5, Y6, Y12
 	XORL       AX, AX
 
 first:
-	VMOVUPS (DI)(AX*4), Y0
-	VMOVUPS 32(DI)(AX*4), Y1
-	VMOVUPS 64(DI)(AX*4), Y2
-	VMOVUPS 96(DI)(AX*4), Y3
+	VXORPS  (DI)(AX*4), Y11, Y0
+	VXORPS  32(DI)(AX*4), Y12, Y1
+	VXORPS  64(DI)(AX*4), Y11, Y2
+	VXORPS  96(DI)(AX*4), Y12, Y3
 	WITHIN(Y0)
 	WITHIN(Y1)
 	WITHIN(Y2)

@@ -202,14 +202,16 @@ class OnTensors(unittest.TestCase):
         self.assertEqual(self.answers(model, bodies[8:9]), together[8:9])
 
     def test_one_pass_gives_the_scores_of_generating(self):
-        model, start = seeded("llama"), prompt(20)
-        [made] = self.answers(model, [{"prompt": start, "max_tokens": 8, "logprobs": 0, "temperature": 0}])
-        scores = made["choices"][0]["logprobs"]["token_logprobs"]
-        for score in scores:  # only its score tells which of the bytes a token was
-            tries = self.answers(model, [scoring([*start, token]) for token in range(len(WORDS))])
-            start.append([numbers(answer)[-1] for answer in tries].index(score))
-            if len(start) == 22:
-                break
+        keys, tensors = seeded("llama")
+        kind, shape, data = tensors["output.weight"]
+        row, letters = len(data) // len(WORDS), range(3 + ord("a"), 3 + ord("z"))
+        rows = [data[i * row :][:row] if i in letters else bytes(row) for i in range(len(WORDS))]
+        tensors["output.weight"] = kind, shape, b"".join(rows)  # the likeliest tokens are letters, so the text names them
+        body = {"prompt": prompt(20), "max_tokens": 128, "logprobs": 1, "top_k": 4}
+        [choice] = self.answers((keys, tensors), [body])[0]["choices"]
+        [scored] = self.answers((keys, tensors), [scoring(prompt(20) + [3 + ord(c) for c in choice["text"]])])
+        self.assertEqual(len(choice["text"]), 128)
+        self.assertEqual(numbers(scored)[-128:], choice["logprobs"]["token_logprobs"])
 
     def test_tokens_are_drawn_by_their_probabilities(self):
         body = {"prompt": [prompt(2)] * 16, "max_tokens": 1, "n": 128, "logprobs": 3, "top_k": 3, "temperature": 0.5}

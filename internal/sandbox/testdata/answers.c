@@ -8,7 +8,7 @@
 
 int main(int argc, char **argv) {
 	if (argc > 1) { // --check
-		puts("{\"tensors\": 67108864, \"least\": 1048576, \"stored\": 1, \"load_work\": 1000000000, \"token_work\": 2000000000,"
+		puts("{\"tensors\": 67108864, \"least\": 1048576, \"stored\": 1, \"load_work\": 1000000000, \"token_work\": 2000000000, \"most_token_work\": 3000000000,"
 		     " \"longest\": 4096, \"requests\": 4, \"tokens\": 400, \"most_tokens\": 1000}");
 		return 0;
 	}

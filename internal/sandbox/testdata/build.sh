@@ -5,7 +5,7 @@
 set -eu
 cd "$(dirname "$0")"
 compile() { clang-14 --target=wasm32-wasi --sysroot=/usr -O1 -Wall -Werror -B../../../publisher/toolchain/support -Wl,--strip-all "$@"; }
-for f in guest places again card ported tensors answers; do
+for f in guest places again card ported tensors list answers; do
 	compile "$f.c" -o "$f.wasm"
 done
 compile -mexec-model=reactor steps.c -o steps.wasm

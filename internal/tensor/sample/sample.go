@@ -28,9 +28,9 @@ var recorded = []struct {
 	Sample
 	digest string
 }{
-	{Sample{1, 70, 301, 128, 2, 1, tensor.Q80, false}, "0a0625d74122709f"},
-	{Sample{2, 5, 130, 128, 1, 2, tensor.Q4K, false}, "56b42f424402d5f6"},
-	{Sample{3, 9, 67, 128, 2, 1, tensor.Q6K, true}, "0fd3fb3cfbad9235"},
+	{Sample{1, 70, 301, 128, 2, 1, tensor.Q80, false}, "4c2460c1eeff0c62"},
+	{Sample{2, 5, 130, 128, 1, 2, tensor.Q4K, false}, "706bc987d3eec31d"},
+	{Sample{3, 9, 67, 128, 2, 1, tensor.Q6K, true}, "a9a9eb7866672611"},
 }
 
 // SelfTest returns an error unless run gives the recorded replies. It must run each list on a new device.

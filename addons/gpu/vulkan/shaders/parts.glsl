@@ -20,6 +20,7 @@ Part zeros()
 // All threads of a subgroup must call rotate. It needs a subgroup of at least 8.
 Part rotate(Part x, uint group)
 {
+	EACH(i) x[i] = (i % 4 == 3) != (i >= 12) ? -x[i] : x[i];
 	[[unroll]] for (uint distance = 1; distance < 16; distance *= 2)
 		EACH(i) if ((i & distance) == 0) {
 			float sum = add(x[i], x[i + distance]);
