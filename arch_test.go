@@ -108,9 +108,8 @@ var confined = map[string][]string{
 	"github.com/tetratelabs/wazero":     {"internal/sandbox"},
 	"github.com/bytecodealliance":       {"internal/sandbox"},
 	"github.com/ebitengine/purego":      {"addons/gpu/library"},
-	module + "/addons/gpu/library":      {"addons/gpu/vulkan", "addons/gpu/cuda"}, // it links a program dynamically
+	module + "/addons/gpu/library":      {"addons/gpu/vulkan"}, // it links a program dynamically
 	module + "/addons/gpu/vulkan":       {"cmd/sheaf-gpu"},
-	module + "/addons/gpu/cuda":         {"cmd/sheaf-gpu"},
 	"github.com/oasisprotocol":          {"internal/signatures"},
 	"golang.org/x/tools":                {"lab/lockcheck", "lab/ownercheck"},
 	"golang.org/x/mod":                  {"coordinator/ledgerlog", "internal/integrity/publiclog", "addons/commons/logcopy"},

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"math"
 	"runtime"
 	"time"
 
@@ -32,15 +31,4 @@ func (r *run) lendCard(now time.Time, rules plan.Rules, m plan.Machine) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.status.Card.Rests = rests
-}
-
-// cardSpeed is that of the card that tasks may use now, in 10⁹ operations of int8 a second; 0: there is none.
-func (a *Agent) cardSpeed() uint32 {
-	a.mu.Lock()
-	rests := a.status.Card.Rests
-	a.mu.Unlock()
-	if rests.Code != "" || a.cfg.Card == nil {
-		return 0
-	}
-	return uint32(math.Ceil(a.cfg.Card.Status().Speed))
 }

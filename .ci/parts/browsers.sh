@@ -44,7 +44,6 @@ page() {
 check long same_results "$tab $SANDBOX"
 same_results() {
   need_tab
-  need mesa-vulkan-drivers libvulkan1
   step "programs give the same results in a browser"
   in_browser='TestOutcomes|TestEveryProgram|TestTraps|TestWhatAProgram|TestAProgramThatCanBeSaved|TestPieces$|TestNothingEscapes|TestExtreme|TestCallsCount|TestProductsHave'
   tests ./internal/sandbox -run "$in_browser" -args -long -browser chromium

@@ -22,7 +22,7 @@ arm64() {
 check long wasmtime "$SANDBOX"
 wasmtime() {
   step "the whole sandbox with wasmtime"
-  need gcc libc6-dev mesa-vulkan-drivers libvulkan1
+  need gcc libc6-dev
   need_node
   tests "${as_released[@]}" -skip 'TestArm64|TestKilled' ./internal/sandbox -args -long -edges 2000
 }

@@ -21,9 +21,8 @@ vet() {
   done
 }
 
-check long products test:internal/matrix internal/matrix/browser "$SANDBOX" go:cmd/sheaf-gpu
+check long products test:internal/matrix internal/matrix/browser "$SANDBOX"
 products() {
-  need mesa-vulkan-drivers libvulkan1
   need_node
   step "matrix products give the same results in every way"
   need qemu-user-static

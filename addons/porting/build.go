@@ -101,7 +101,7 @@ func (c *BuildCommand) showModule(a *app, r *trial.Build) {
 		a.Item("vectors", "not used")
 	}
 	if wasm.Multiplies(r.Meter) && !wasm.Large(r.Meter) { // every large program has a meter that allows products
-		a.Item("matrices", "multiplied on the volunteer's CPU or GPU, at native speed")
+		a.Item("matrices", "multiplied on the volunteer's CPU, at native speed")
 	}
 	a.Item("saved", "%s", savedTexts[r.Saved])
 	a.Item("digest", "%s", r.Program)

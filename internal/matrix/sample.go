@@ -9,7 +9,7 @@ import (
 
 // Sample makes a product on which a wrong implementation shows: rows with gaps between them, sums that fusing or
 // another order would change, ties, subnormals, signed zeros, infinities and NaNs with payloads; for integers the
-// extremes, and sums that wrap. Tests and the self-tests of graphics cards use it. It is a function of its arguments.
+// extremes, and sums that wrap. Tests use it. It is a function of its arguments.
 func Sample(seed uint64, t Type, m, n, k int) Product {
 	random := rand.New(rand.NewPCG(seed, 0))
 	flavor := flavor(random.IntN(int(flavors)))

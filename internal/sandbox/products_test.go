@@ -13,11 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/matrix"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/wasm"
-	"github.com/sheafgrid/sheaf/lab/gputest"
 	"github.com/sheafgrid/sheaf/lab/kernels"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -111,25 +109,6 @@ func inNode(t *testing.T) multiplier {
 	}}
 }
 
-// onLavapipe makes sure that the card computes each product that is not refused: else the processor would stand in.
-func onLavapipe(t *testing.T) multiplier {
-	gputest.Lavapipe(t)
-	t.Setenv(gpu.TryFloatsVariable, "1")
-	helper, r := gputest.Build(t), runner(t)
-	cards, err := helper.Cards(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Card = helper.Lend(cards[0])
-	t.Cleanup(func() {
-		status := r.Card.Status()
-		if t.Logf("%s computed %d of them; the others have bad arguments", status.Card, status.Products); status.Err != nil || int(status.Products) < *productCount*95/100 {
-			t.Errorf("the card left too many to the processor: %v", status.Err)
-		}
-	})
-	return inSandbox(t, "lavapipe", r)
-}
-
 // multipliers are all ways that this machine has.
 func multipliers(t *testing.T) (all []multiplier) {
 	for _, e := range sandbox.Engines() {
@@ -150,9 +129,6 @@ func multipliers(t *testing.T) (all []multiplier) {
 	}
 	if r, ok := inBrowser(t); ok {
 		all = append(all, inSandbox(t, "a browser", r))
-	}
-	if *long && runtime.GOOS == "linux" {
-		all = append(all, onLavapipe(t))
 	}
 	if exec.Command("node", "-e", "require('node:wasi').WASI.prototype.getImportObject.name").Run() == nil {
 		all = append(all, inNode(t))

@@ -6,5 +6,5 @@ package bench
 type Command struct {
 	Cluster benchClusterCommand `cmd:"" help:"Measure how many tasks a cluster handles per second, and how fast it answers."`
 	Sandbox benchSandboxCommand `cmd:"" help:"Compare programs in the sandbox with native ones."`
-	Matrix  benchMatrixCommand  `cmd:"" help:"Measure how fast tasks multiply matrices, on the CPU and on GPUs."`
+	Matrix  benchMatrixCommand  `cmd:"" help:"Measure how fast tasks multiply matrices."`
 }

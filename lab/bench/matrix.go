@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/matrix"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/terminal"
@@ -32,7 +31,7 @@ func (*benchMatrixCommand) Help() string {
 
     sheaf bench matrix --sizes 1024 --json
 
-A task multiplies int8, float32 and float64 matrices with every kernel that this CPU supports, and on each GPU. The baselines are a fast loop in plain WebAssembly and OpenBLAS on one core, if OpenBLAS and a C compiler are installed. The avx2 kernels are also compared with OpenBLAS restricted to AVX2. Takes one to two minutes. Exit code 1 if two implementations give different results.`
+A task multiplies int8, float32 and float64 matrices with every kernel that this CPU supports. The baselines are a fast loop in plain WebAssembly and OpenBLAS on one core, if OpenBLAS and a C compiler are installed. The avx2 kernels are also compared with OpenBLAS restricted to AVX2. Takes one to two minutes. Exit code 1 if two implementations give different results.`
 }
 
 // matrixResult is the last line of --json.
@@ -41,7 +40,6 @@ type matrixResult struct {
 	Engine   string            `json:"engine"`
 	Kernels  string            `json:"kernels"`            // that tasks use here
 	OpenBLAS string            `json:"openblas,omitempty"` // its version and kernels
-	Cards    []gpu.Card        `json:"cards,omitempty"`
 	Products []matrixFigures   `json:"products"`
 	Missing  map[string]string `json:"missing,omitempty"` // what was not measured, and why
 }
@@ -57,7 +55,7 @@ type matrixFigures struct {
 	AVX2VsOpenBLAS float64 `json:"avx2_vs_openblas,omitempty"` // with both restricted to AVX2
 }
 
-// The ways that are no kernels and no cards.
+// The ways that are no kernels.
 const (
 	loopWay     = "WebAssembly loop"
 	blasWay     = "OpenBLAS"
@@ -68,7 +66,6 @@ const (
 type productWay struct {
 	name  string
 	types []matrix.Type
-	warm  int // rounds that count as part of the start
 
 	// run takes the program's arguments but the first, and returns what it printed and how long it took.
 	run func(ctx context.Context, args ...string) (string, time.Duration, error)
@@ -107,7 +104,6 @@ func (c *benchMatrixCommand) Run(a *terminal.Terminal) error {
 	b := &matrixBench{Terminal: a, flags: c, result: matrixResult{OK: true, Engine: engine.String(), Kernels: used.Name, Missing: map[string]string{}}}
 	b.addProcessor(runner)
 	b.addOpenBLAS(a.Context, dir)
-	b.addCards(a.Context, runner)
 	for _, t := range matrix.Types {
 		for _, n := range c.Sizes {
 			b.Say("Multiplying %s matrices of %d by %d.", t, n, n)
@@ -145,32 +141,6 @@ func (b *matrixBench) addProcessor(r sandbox.Runner) {
 	b.ways = append(b.ways, productWay{name: loopWay, types: matrix.Types[:], run: inTask(r, "loop")})
 }
 
-// addCards times each card by the clock, with its copies and checks. Its helper starts at the first product.
-func (b *matrixBench) addCards(ctx context.Context, r sandbox.Runner) {
-	b.Say("Looking for GPUs.")
-	helper := gpu.Helper{Eager: true}
-	var err error
-	if b.result.Cards, err = helper.Cards(ctx); err != nil {
-		b.result.Missing["graphics cards"] = err.Error()
-	}
-	for _, card := range b.result.Cards {
-		lender := helper.Lend(card)
-		r.Card = lender
-		run := inTask(r, "sheaf")
-		w := productWay{name: card.ID, warm: 1, run: func(ctx context.Context, args ...string) (string, time.Duration, error) {
-			began := time.Now()
-			printed, _, err := run(ctx, args...)
-			return printed, time.Since(began), cmp.Or(err, lender.Status().Err)
-		}}
-		for _, t := range matrix.Types {
-			if card.Types[t].Refusal == "" {
-				w.types = append(w.types, t)
-			}
-		}
-		b.ways = append(b.ways, w)
-	}
-}
-
 // inTask runs the program in the sandbox, and tells its processor time.
 func inTask(r sandbox.Runner, how string) func(context.Context, ...string) (string, time.Duration, error) {
 	module := kernels.Products()
@@ -197,7 +167,6 @@ type trial struct {
 
 // take runs some rounds, and returns the sum of one product and the time of all.
 func (t *trial) take(ctx context.Context, rounds int) (sum float64, took time.Duration, err error) {
-	rounds += t.warm
 	printed, took, err := t.run(ctx, append(t.args, strconv.Itoa(rounds))...)
 	if err == nil {
 		_, err = fmt.Sscan(printed, &sum)

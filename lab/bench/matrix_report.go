@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/sheafgrid/sheaf/internal/matrix"
 )
 
 // report prints the result: for people as a table with a column for each type and size.
@@ -47,12 +45,6 @@ func (b *matrixBench) report() {
 	b.Say("Tasks here multiply with %s, on one core; the engine is %s.", r.Kernels, r.Engine)
 	if r.OpenBLAS != "" {
 		b.Say("Compared with %s.", r.OpenBLAS)
-	}
-	for _, card := range r.Cards {
-		b.Say("%s is %s (%s):", card.ID, card.Name, card.Driver)
-		for _, t := range matrix.Types {
-			b.Item(t.String(), "%s", card.Types[t])
-		}
 	}
 	for _, what := range slices.Sorted(maps.Keys(r.Missing)) {
 		b.Say("Not measured: %s: %s", what, r.Missing[what])
