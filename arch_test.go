@@ -63,7 +63,7 @@ var addons = []struct{ name, imports string }{
 	{"tables", "containers"},
 	{"python", "containers cpython environments models"},
 	{"slurm", "environments"},
-	{"porting", "containers cpython environments gpu python tables"},
+	{"porting", "containers cpython environments python tables"},
 	{"commons", "porting tables"},
 	{"site", "commons tables"},
 	{"boinc", "certificates site"},

@@ -23,10 +23,10 @@ func (r *run) lendCard(now time.Time, rules plan.Rules, m plan.Machine) {
 	if c := rules.When.Card; c.Always {
 		mode = offload.Always
 	} else if c.Allowed {
-		mode = offload.Faster
+		mode = offload.Hardware
 	}
 	if r.cfg.Card != nil {
-		r.cfg.Card.Allow(mode, rests.Code == "")
+		r.cfg.Card.Allow(mode, rests.Code == "", rules.Memory)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -142,6 +142,7 @@ func (c *computation) request() sandbox.Request {
 	}
 	for i := range q.Inputs {
 		file, in := &q.Inputs[i], &c.attempt.Task.Inputs[i]
+		file.Origin += c.cfg.Dir // the agents of other clusters share the card, and a cluster can claim any digest
 		switch has := c.bundle.inputs[i]; {
 		case has.pieces != nil:
 			p := &pieces{run: c.run, in: in, list: has.pieces, early: map[int64]chan *cached{}}

@@ -20,7 +20,6 @@ import (
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/remote"
-	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -37,7 +36,7 @@ type RunCommand struct {
 	Data        string    `help:"Directory for the client's data. Default: ${dataHome}/client, or a separate directory with --referee-for." type:"path" placeholder:"DIR"`
 	Cores       int       `help:"How many tasks run at once. Initially half the number of CPUs." default:"0" placeholder:"N" group:"Resources:"`
 	Memory      *cli.Size `help:"How much memory a task may use, in MiB or with a unit, such as 2GiB. Initially a third of the machine's, from 1 to 4 GiB." placeholder:"SIZE" group:"Resources:"`
-	GPU         bool      `name:"gpu" help:"Let tasks multiply matrices on the GPU, as with: sheaf client set gpu=yes. Linux only." group:"Resources:"`
+	GPU         bool      `name:"gpu" help:"Let tasks run models on the GPU, as with: sheaf client set gpu=yes." group:"Resources:"`
 	Name        string    `help:"Public name of this machine, and of the account if it is new. Default: a generated name." placeholder:"NAME"`
 	Trail       string    `help:"Write each accepted report to this file, as a line of JSON." type:"path" placeholder:"FILE" group:"Debugging:" rare:""`
 	Page        string    `help:"Loopback address for the client's web page, or off. If the port is in use, another one is chosen." default:"127.0.0.1:7780" placeholder:"HOST:PORT" rare:""`
@@ -75,7 +74,7 @@ func (c *RunCommand) Run(a *app, lab Lab) error {
 	s := &session{RunCommand: c, lab: lab, sensors: sensors, screen: newScreen(a)}
 	s.simulation, _ = sensors.(Simulation)
 	s.card = gpu.NewLender(gpu.Helper{Eager: urgent()}, func(why error) { s.tell(steer.CardEvent(why)) })
-	defer s.card.Allow(offload.Off, false)
+	defer s.card.Close()
 	cluster, stopped, err := s.open(a)
 	if stopped {
 		a.Say("Stopped.")

@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/control"
 	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/publisher/local"
@@ -34,7 +35,16 @@ func (c *RunCommand) refereeCluster(a *app) error {
 		a.Say("It also runs the native programs of %s, which are isolated only by the kernel.", project)
 		scopes = append(scopes, protocol.Scope{Project: project})
 	}
-	err := c.sample(a.Context, c.Join, newScreen(a).logger(true), scopes...)
+	var lent offload.Card
+	if c.GPU {
+		card, err := local.OpenCard(a.Context, a.Warn)
+		if err != nil {
+			return fmt.Errorf("--gpu: %w", err)
+		}
+		defer card.Close()
+		lent = card
+	}
+	err := c.sample(a.Context, c.Join, newScreen(a).logger(true), lent, scopes...)
 	if protocol.HasCode(err, protocol.CodeNotAllowed) || protocol.HasCode(err, protocol.CodeUnknownKey) {
 		return fmt.Errorf("%w; an admin can name it one with: sheaf operator keys add KEY --role read-only --referee", err)
 	}
@@ -70,7 +80,7 @@ func (s *session) sampleProject(ctx context.Context) {
 		if len(servers) == 0 {
 			continue
 		}
-		err := s.sample(ctx, slices.Concat(s.Join, servers), log, protocol.Scope{Project: s.RefereeFor})
+		err := s.sample(ctx, slices.Concat(s.Join, servers), log, s.card, protocol.Scope{Project: s.RefereeFor})
 		if ctx.Err() == nil {
 			log.Warn(fmt.Sprintf("This referee cannot sample jobs, and will try again in ten minutes: %v", err))
 			pace.Sleep(ctx, 10*time.Minute)
@@ -78,8 +88,8 @@ func (s *session) sampleProject(ctx context.Context) {
 	}
 }
 
-// sample certifies the jobs in some scopes, until ctx ends or the cluster refuses one of the scopes.
-func (c *RunCommand) sample(ctx context.Context, servers []string, log *slog.Logger, scopes ...protocol.Scope) error {
+// sample certifies the jobs in some scopes, until ctx ends or the cluster refuses one of the scopes. card may be nil.
+func (c *RunCommand) sample(ctx context.Context, servers []string, log *slog.Logger, card offload.Card, scopes ...protocol.Scope) error {
 	own, err := account.Connect(ctx, account.Config{Servers: servers, KeyFile: c.Account, PlainHTTP: c.PlainHTTP})
 	if err != nil {
 		return err
@@ -89,7 +99,7 @@ func (c *RunCommand) sample(ctx context.Context, servers []string, log *slog.Log
 		return fmt.Errorf("there is no account key in %s; give the referee's key with --account FILE", c.Account)
 	}
 	say := func(format string, args ...any) { log.Warn(fmt.Sprintf(format, args...)) }
-	r := referee.New(own, referee.Config{Cores: c.Cores, Say: say})
+	r := referee.New(own, referee.Config{Cores: c.Cores, Card: card, Say: say})
 	group, ctx := errgroup.WithContext(ctx)
 	for _, scope := range scopes {
 		group.Go(func() error {

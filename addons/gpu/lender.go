@@ -1,133 +1,198 @@
 package gpu
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/matrix"
+	"golang.org/x/sync/semaphore"
+
 	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
+)
+
+const (
+	// idleTime is how long a helper keeps the card's memory, and the weights in it, for the next task.
+	idleTime = 5 * time.Minute
+	// startPatience is how many times Helper.Patience a helper may take to compile, time and test all variants.
+	startPatience = 5
 )
 
 // Lender lends a machine's best card to its tasks. Any goroutine may use it. It implements offload.Card.
 type Lender struct {
 	helper Helper
-	tell   func(error)
 
-	mu     sync.Mutex
-	mode   offload.Mode
-	period context.Context // lasts while the owner's limits allow the card; nil: they do not
-	cancel context.CancelFunc
-	survey chan struct{} // closed when the cards are examined; nil: that has yet to begin
-	card   *Card         // nil: none is chosen
-	status offload.Status
+	mu      sync.Mutex
+	tell    func(error)
+	mode    offload.Mode
+	allowed bool
+	memory  uint64
+	server  *server // nil while no helper runs
+	status  offload.Status
 }
 
-// NewLender lends nothing until Allow. tell hears once why there is no card, or why it is dropped; it must not wait.
-func NewLender(h Helper, tell func(error)) *Lender { return &Lender{helper: h, tell: tell} }
+// server is a helper that tasks share.
+type server struct {
+	process
+	turn  chan struct{} // is full while the pipes are in use
+	tasks atomic.Uint32 // that have begun
+	full  sync.Once     // tells the owner that a task did not fit
 
-// Lend lends one of Cards, always and without limits.
-func (h Helper) Lend(card Card) *Lender {
-	l := &Lender{helper: h, tell: func(error) {}, mode: offload.Always, survey: make(chan struct{})}
-	l.period, l.cancel = context.WithCancel(context.Background())
-	l.choose(card)
-	close(l.survey)
-	return l
+	ready chan struct{} // closed when the card has passed its self-test; then the rest may be read
+	info  offload.Info
+	room  *semaphore.Weighted // info.Memory, less the limits of the tasks on the card
+	idle  *time.Timer
 }
 
-// Allow sets the mode, and whether the owner's limits allow the card now. If not, all helpers end at once, and free the
-// card's memory. The cards are examined when they are first allowed, and again after the mode has changed.
-func (l *Lender) Allow(mode offload.Mode, now bool) {
+// NewLender lends nothing until Allow. tell hears why tasks cannot use the card, once for each reason; it must not wait.
+func NewLender(h Helper, tell func(error)) *Lender {
+	h.Patience = cmp.Or(h.Patience, 2*time.Minute)
+	return &Lender{helper: h, tell: tell}
+}
+
+// Open returns a lender whose card is allowed, once the card has passed its self-test. The caller must close it.
+func (h Helper) Open(ctx context.Context, mode offload.Mode, memory uint64, tell func(error)) (*Lender, error) {
+	l := NewLender(h, func(error) {})
+	l.Allow(mode, true, memory)
+	if s := l.serving(); s != nil {
+		s.await(ctx)
+	}
+	if err := cmp.Or(ctx.Err(), l.Status().Err); err != nil {
+		l.Close()
+		return nil, err
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.period != nil && (mode != l.mode || !now) {
-		l.cancel()
-		l.period = nil
+	l.tell = tell
+	return l, nil
+}
+
+// Close frees the card.
+func (l *Lender) Close() { l.Allow(offload.Off, false, 0) }
+
+// Allow implements offload.Card. If the card is not allowed now, its helper is killed, which frees the card's memory.
+// The card is tested when it is first allowed, and a new mode gives a withdrawn card another chance.
+func (l *Lender) Allow(mode offload.Mode, now bool, memory uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.allowed = now && mode != offload.Off
+	l.memory = memory
+	if l.server != nil && (mode != l.mode || !l.allowed) {
+		l.server.stop(nil)
 	}
+	l.review()
 	if mode != l.mode {
-		l.mode, l.card, l.status = mode, nil, offload.Status{Products: l.status.Products}
+		l.mode = mode
+		l.status = offload.Status{Products: l.status.Products}
 	}
-	if l.period != nil || mode == offload.Off || !now {
-		return
-	}
-	l.period, l.cancel = context.WithCancel(context.Background())
-	if l.card == nil && l.status.Err == nil {
-		l.survey = make(chan struct{})
-		go l.examine(l.period, l.survey)
+	if l.status.Name == "" {
+		l.start()
 	}
 }
 
-func (l *Lender) examine(period context.Context, done chan<- struct{}) {
-	defer close(done)
-	cards, err := l.helper.Cards(period)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var best Card
-	if err == nil {
-		best, err = Best(cards, l.mode == offload.Always)
-	}
-	switch {
-	case period.Err() != nil: // the next period begins again
-	case err != nil:
-		l.status.Err = err
-		l.tell(err)
-	default:
-		l.choose(best)
-	}
-}
-
-func (l *Lender) choose(card Card) {
-	l.card, l.status.Card = &card, card.Name
-	if card.offer(l.mode == offload.Always)[matrix.Int8].From > 0 {
-		l.status.Speed = card.Types[matrix.Int8].Speed
-	}
-}
-
-// Status says what became of the card.
+// Status implements offload.Card.
 func (l *Lender) Status() offload.Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.review()
 	return l.status
 }
 
-// grant is a card, for a period.
-type grant struct {
-	card   *Card
-	period context.Context
-	always bool
-}
-
-// grant is what tasks may use now. In the mode Always it waits until the cards are examined.
-func (l *Lender) grant(ctx context.Context) (g grant, ok bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if survey := l.survey; l.mode == offload.Always && l.card == nil && l.period != nil {
-		l.mu.Unlock()
-		select {
-		case <-survey:
-		case <-ctx.Done():
-		}
-		l.mu.Lock()
-	}
-	return grant{l.card, l.period, l.mode == offload.Always}, l.card != nil && l.period != nil
-}
-
-// drop takes a card from all tasks, until the mode changes.
-func (l *Lender) drop(card *Card, why error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.card != card {
+// review forgets a helper that has been stopped, and withdraws the card if it was to blame. The caller holds mu.
+func (l *Lender) review() {
+	if l.server == nil || l.server.ctx.Err() == nil {
 		return
 	}
-	l.card, l.status.Speed, l.status.Err = nil, 0, why
-	l.cancel()
-	l.tell(why)
+	why := context.Cause(l.server.ctx)
+	l.server = nil
+	if !errors.Is(why, context.Canceled) {
+		l.status.Err = why
+		l.tell(why)
+	}
 }
 
-// count notes a block, and by how many the products grow.
-func (l *Lender) count(products int) {
+// serving returns the helper that tasks may use now, if any.
+func (l *Lender) serving() *server {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.status.Products += uint64(products)
-	l.status.UsedAt = time.Now()
+	l.review()
+	l.start()
+	return l.server
+}
+
+// start starts a helper, if one may run and none does. The caller holds mu.
+func (l *Lender) start() {
+	if l.server != nil || !l.allowed || l.status.Err != nil {
+		return
+	}
+	s := &server{turn: make(chan struct{}, 1), ready: make(chan struct{})}
+	s.ctx, s.stop = context.WithCancelCause(context.Background())
+	context.AfterFunc(s.ctx, func() { l.Status() }) // so that the owner is told at once
+	l.server = s
+	go l.test(s, Options{Software: l.mode == offload.Always, Shared: l.memory})
+}
+
+// test makes a server ready, or stops it.
+func (l *Lender) test(s *server, o Options) {
+	if err := s.start(l.helper, o); err != nil {
+		s.stop(err)
+		return
+	}
+	greeting, err := s.exchange(Message{}, startPatience*l.helper.Patience)
+	if err != nil {
+		return
+	}
+	s.info, err = decodeInfo(greeting)
+	if err != nil {
+		s.refuse(err)
+		return
+	}
+	s.room = semaphore.NewWeighted(int64(s.info.Memory))
+	s.idle = time.AfterFunc(idleTime, func() {
+		if s.room.TryAcquire(int64(s.info.Memory)) {
+			s.stop(nil)
+		}
+	})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.server == s {
+		l.status.Info = s.info
+	}
+	close(s.ready)
+}
+
+func decodeInfo(m Message) (i offload.Info, err error) {
+	if err := json.Unmarshal(m.Payload, &i); err != nil {
+		return i, err
+	}
+	if m.Kind != Done || i.Memory == 0 || i.Memory > 1<<50 || i.Speed <= 0 {
+		return i, fmt.Errorf("a card with %d bytes and %g GOP/s", i.Memory, i.Speed)
+	}
+	i.Name = cmp.Or(clean(i.Name), "a GPU without a name")
+	i.Driver = clean(i.Driver)
+	i.Variant = clean(i.Variant)
+	return i, nil
+}
+
+// await reports whether the server became ready.
+func (s *server) await(ctx context.Context) bool {
+	select {
+	case <-s.ready:
+		return true
+	case <-s.ctx.Done():
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// lost returns the error for the tasks of a server that has been stopped, or else nil.
+func (s *server) lost() error {
+	if s.ctx.Err() == nil {
+		return nil
+	}
+	return offload.ErrLost
 }

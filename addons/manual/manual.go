@@ -90,6 +90,7 @@ var variables = map[string]string{
 	"SHEAF_CLOCK_STEP":    "In the env of a job with requirements: the seconds that pass with each reading of the simulated clock, or real for the real clock.",
 	"SHEAF_EAGER":         "If set, tasks run at normal priority instead of yielding to other programs. This is meant for tests and demonstrations.",
 	"SHEAF_SAMPLE":        "How many tasks of your own jobs are recomputed on this machine to certify the results, or off. It is the default for --sample.",
+	"SHEAF_GPU_CACHE":     "On Linux, the absolute path of an empty directory in which sheaf-gpu may keep compiled shaders, so that it starts sooner.",
 	"SHEAF_GPU_HELPER":    "The path of sheaf-gpu, if it is neither next to sheaf nor on PATH.",
 	"SHEAF_HOST_PYTHON":   "The Python interpreter that locates or downloads a job's packages.",
 	"SHEAF_KERNELS":       "The CPU code for matrix products, such as avx2. The default is the fastest code that the CPU supports.",

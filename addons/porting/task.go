@@ -2,7 +2,6 @@ package porting
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/containers/image"
 	"github.com/sheafgrid/sheaf/addons/cpython/sandboxed"
-	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/addons/porting/trial"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
@@ -125,9 +123,12 @@ func (c *taskRunCommand) execute(a *app, p program, q sandbox.Request) error {
 	}
 	runner.Engine = c.Engine
 	if c.GPU {
-		if runner.Card, err = bestGPU(a.Context); err != nil {
+		card, err := local.OpenCard(a.Context, a.Warn)
+		if err != nil {
 			return fmt.Errorf("--gpu: %w", err)
 		}
+		defer card.Close()
+		runner.Card = card
 	}
 	if c.Checkpoint != "" {
 		if err := c.useCheckpoint(a, &q); err != nil {
@@ -167,20 +168,6 @@ func (c *taskRunCommand) execute(a *app, p program, q sandbox.Request) error {
 		}
 	}
 	return c.show(a, p, &q, o, took, runner.Card)
-}
-
-// bestGPU returns the best GPU, set up to compute every matrix product even if the CPU would be faster.
-func bestGPU(ctx context.Context) (*gpu.Lender, error) {
-	helper := gpu.Helper{Eager: true}
-	cards, err := helper.Cards(ctx)
-	if err != nil {
-		return nil, err
-	}
-	best, err := gpu.Best(cards, true)
-	if err != nil {
-		return nil, err
-	}
-	return helper.Lend(best), nil
 }
 
 // useCheckpoint makes a request write its checkpoints to the file of --checkpoint, and resume from that file.

@@ -38,7 +38,7 @@ type taskRunCommand struct {
 	Tensors cli.Size       `help:"Limit on the program's tensors, in MiB or with a unit, such as 10GiB. Default: 0." placeholder:"SIZE" group:"Limits:" rare:""`
 	Wall    time.Duration  `help:"Limit on wall-clock time." default:"1h" group:"Limits:"`
 	Engine  sandbox.Engine `help:"Engine for WebAssembly: ${engines}. All give the same result. The first is the default." placeholder:"NAME" rare:""`
-	GPU     bool           `name:"gpu" help:"Compute matrix products on the GPU, even if that is slower. The result is the same. Linux only." rare:""`
+	GPU     bool           `name:"gpu" help:"Keep the program's tensors on the GPU. The result is the same." rare:""`
 
 	cli.SetupFlags
 	programFlags

@@ -88,13 +88,11 @@ func (c *taskRunCommand) show(a *app, p program, q *sandbox.Request, o sandbox.O
 	note := func(format string, args ...any) {
 		fmt.Fprintf(a.Stderr, "%s: %s\n", filepath.Base(c.Program), fmt.Sprintf(format, args...))
 	}
-	fallback := ""
 	if card != nil {
 		s := card.Status()
-		r.GPU = &gpuResult{Name: s.Card, Products: s.Products}
+		r.GPU = &gpuResult{Name: s.Name, Products: s.Products}
 		if s.Err != nil {
 			r.GPU.Dropped = s.Err.Error()
-			fallback = "; then the CPU took over: " + r.GPU.Dropped
 		}
 	}
 	a.Print(r)
@@ -107,7 +105,7 @@ func (c *taskRunCommand) show(a *app, p program, q *sandbox.Request, o sandbox.O
 			note("%s", advice)
 		}
 		if card != nil {
-			note("%s on the GPU, %s%s", terminal.Plural(r.GPU.Products, "matrix product"), r.GPU.Name, fallback)
+			note("%s on the GPU, %s", terminal.Plural(r.GPU.Products, "matrix product"), r.GPU.Name)
 		}
 		note("%s, %s, %s in %s, output %s", r.Ended, work, terminal.Plural(len(r.Files), "output"), quantity.DurationText(took), r.Output.Short())
 	}

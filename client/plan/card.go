@@ -10,7 +10,7 @@ import (
 // that it does.
 type CardRules struct {
 	Allowed   bool
-	Always    bool // also where the card is slower than the processor
+	Always    bool // also a card that the processor emulates
 	InUse     bool // also while somebody uses the machine
 	OnBattery bool
 	Heat      int // degrees Celsius that a card may reach; 0: UsualCardHeat; AnyHeat: any

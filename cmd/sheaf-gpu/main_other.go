@@ -1,6 +1,6 @@
-//go:build !linux || !(amd64 || arm64)
+//go:build !(linux || windows) || !(amd64 || arm64)
 
-// Command sheaf-gpu multiplies matrices on a graphics card for sheaf, on Linux alone.
+// Command sheaf-gpu runs operations on tensors on a graphics card for sheaf, on Linux and Windows alone.
 package main
 
 import (

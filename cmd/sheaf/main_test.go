@@ -33,7 +33,6 @@ import (
 	"github.com/sheafgrid/sheaf/lab"
 	"github.com/sheafgrid/sheaf/lab/certtest"
 	"github.com/sheafgrid/sheaf/lab/freeport"
-	"github.com/sheafgrid/sheaf/lab/gputest"
 	"github.com/sheafgrid/sheaf/lab/imagetest"
 	"github.com/sheafgrid/sheaf/lab/slow"
 	"github.com/sheafgrid/sheaf/lab/sources"
@@ -150,7 +149,7 @@ func scriptsIn(t *testing.T, dir string) testscript.Params {
 			switch name {
 			case "namespaces":
 			case "lavapipe":
-				return gputest.LavapipeFile() != "", nil
+				return hasLavapipe(), nil
 			case "slow":
 				return slow.Wanted(), nil
 			case "boinc":

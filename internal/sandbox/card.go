@@ -1,68 +1,190 @@
 package sandbox
 
 import (
+	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"strconv"
+	"slices"
 	"time"
 
-	"github.com/sheafgrid/sheaf/internal/matrix"
 	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
+	"github.com/sheafgrid/sheaf/internal/tensor"
+	"github.com/sheafgrid/sheaf/task"
 )
 
-// cardVariable tells a child the number of the file that it shares with a helper.
+// cardVariable tells a child that its parent may have a card for it.
 const cardVariable = "SHEAF_CARD"
 
-// cardCredit is for how long in all a task's limit on time stands still while it waits for a card. That covers a helper
-// that starts slowly or hangs, and leaves an end to a child that asks for ever.
-const cardCredit = 2 * time.Minute
+const (
+	// cardCredit is how long a child may wait for a card in all, before that counts against its limit on time.
+	cardCredit = 2 * time.Hour
+	// maxCardLosses is how often a task may lose a card before it stays on the CPU.
+	maxCardLosses = 8
+)
 
-// cardDesk is the parent's side.
+// offersCard reports whether the child may ask for a card. The files of an archive exist only in the child.
+func (r *run) offersCard() bool {
+	return !inBrowser && r.Card != nil && r.Limits.Tensors > 0 && r.Setup.OrZero().Archive == ""
+}
+
+// cardDevice is the child's side of a loan. If the card fails, the parent ends the child.
+type cardDevice struct {
+	parent *supply
+	frame  []byte
+}
+
+// borrowCard asks the parent for a card. The answer holds until the program begins again.
+func (s *session) borrowCard() (_ tensor.Device, lent bool) {
+	var answer [1]byte
+	if os.Getenv(cardVariable) != "" {
+		s.pieces.ask(frameBorrow, newFrame(0), answer[:])
+	}
+	return &cardDevice{parent: s.pieces, frame: newFrame(0)}, answer[0] == 1
+}
+
+// Run implements tensor.Device.
+func (d *cardDevice) Run(l tensor.List, reply []byte) error {
+	d.frame = offload.AppendList(d.frame[:frameHead], l)
+	d.parent.ask(frameList, d.frame, reply)
+	return nil
+}
+
+// cardDesk is the parent's side. Only the goroutine that reads the child's frames uses it.
 type cardDesk struct {
-	loan    offload.Loan
+	ctx     context.Context
+	card    offload.Card
+	task    offload.Task
+	loan    offload.Loan // nil while the program has no tensors on the card
 	answers io.Writer
 	wall    *wall
 	credit  time.Duration // what is left of cardCredit
+
+	feed    *feed
+	piece   []byte // the last one that was fetched, with which the next read usually starts
+	fetched need
 }
 
-// serve does what a child asks for, and answers. It refuses what no honest child asks.
-func (d *cardDesk) serve(kind frameKind, payload []byte) error {
-	if d == nil || inBrowser {
-		return errors.New("GPU request from a task that has no GPU")
+// openCardDesk serves a child until ctx ends. It returns a function that gives the card back.
+func (r *run) openCardDesk(ctx context.Context, answers io.Writer, wall *wall, feed *feed) (giveBack func() error) {
+	if !r.offersCard() {
+		return func() error { return nil }
 	}
-	answer, err := d.answer(kind, payload)
+	d := &cardDesk{ctx: ctx, card: r.Card, task: offload.Task{Room: r.Limits.Tensors}, answers: answers, wall: wall, credit: cardCredit, feed: feed}
+	for i, in := range r.Inputs {
+		if in.Origin == "" {
+			in.Origin = rand.Text()
+		}
+		key := task.Sum(fmt.Appendf(nil, "%s %d %s", in.Digest, in.Size, in.Origin))
+		d.task.Files = append(d.task.Files, offload.File{Key: key, Size: in.Size, Content: cardFile{d, i}})
+	}
+	r.card = d
+	return d.endLoan
+}
+
+// serve sees each of the child's frames first. Nothing that a card has computed is kept before the card has passed its
+// test again. The program has no tensors left when it sends a state or an outcome, so that is where a loan ends.
+func (d *cardDesk) serve(kind frameKind, payload []byte) error {
+	switch {
+	case kind == frameBorrow && d != nil:
+		return d.borrow()
+	case kind == frameList && d != nil && d.loan != nil:
+		return d.run(payload)
+	case kind == frameBorrow, kind == frameList:
+		return fmt.Errorf("%w: GPU request from a task that has no GPU", ErrBadReply)
+	case d != nil && d.loan != nil && (kind == frameState || kind == framePassed || kind == frameTrail || kind == frameOutcome):
+		defer d.wait()(0)
+		return d.endLoan()
+	}
+	return nil
+}
+
+func (d *cardDesk) borrow() (err error) {
+	defer d.wait()(0)
+	if err := d.endLoan(); err != nil {
+		return err
+	}
+	d.loan, err = d.card.Borrow(d.ctx, d.task)
 	if err == nil {
-		_ = writeFrame(d.answers, frameCard, append(newFrame(len(answer)), answer...)) // if the child has ended, the next read says so
+		d.answer([]byte{bit(d.loan != nil)})
 	}
 	return err
 }
 
-func (d *cardDesk) answer(kind frameKind, payload []byte) ([]byte, error) {
-	if d.credit > 0 {
-		began := time.Now()
-		d.wall.pause()
-		defer d.wall.resume()
-		defer func() { d.credit -= time.Since(began) }()
+func (d *cardDesk) run(list []byte) error {
+	done := d.wait()
+	reply, took, err := d.loan.Run(d.ctx, list)
+	done(took)
+	if errors.Is(err, tensor.ErrInvalid) || errors.Is(err, tensor.ErrMemory) {
+		return fmt.Errorf("%w: %w", ErrBadReply, err) // the child checks its lists first
 	}
-	return d.loan.Answer(offload.Request(kind), payload)
+	if err == nil {
+		d.answer(reply)
+	}
+	return err
 }
 
-// withCard puts a card in front of the processor, if this child has inherited memory for one. It closes that file,
-// because a confined process must have none open.
-func (s *session) withCard(processor func(matrix.Product)) (func(matrix.Product), error) {
-	number, err := strconv.Atoi(os.Getenv(cardVariable))
+func (d *cardDesk) endLoan() error {
+	loan := d.loan
+	if loan == nil {
+		return nil
+	}
+	d.loan = nil
+	return loan.End(d.ctx)
+}
+
+func (d *cardDesk) answer(b []byte) {
+	_ = writeFrame(d.answers, frameCard, append(newFrame(len(b)), b...)) // if the child has ended, the next read says so
+}
+
+// wait stops the limit on time while the credit lasts. done is told how much of the wait was the task's own work. That
+// is charged only then, so that a card which hangs cannot make a task exceed its limit.
+func (d *cardDesk) wait() (done func(own time.Duration)) {
+	began := time.Now()
+	d.wall.pause()
+	spent := time.AfterFunc(d.credit, d.wall.resume)
+	return func(own time.Duration) {
+		d.credit -= time.Since(began) - own
+		if spent.Stop() {
+			d.wall.charge(own)
+			d.wall.resume()
+		}
+	}
+}
+
+// cardFile reads an input for the card, without the child.
+type cardFile struct {
+	desk  *cardDesk
+	input int
+}
+
+// ReadAt reads bytes that lie within the input. Its errors wrap ErrInput.
+func (f cardFile) ReadAt(b []byte, offset int64) (n int, err error) {
+	in := &f.desk.feed.inputs[f.input]
+	if !in.pieced() {
+		n, err = io.ReadFull(io.NewSectionReader(in.Content, offset, int64(len(b))), b)
+	}
+	for n < len(b) && err == nil {
+		at := offset + int64(n)
+		err = f.desk.fetch(need{f.input, at / task.PieceSize})
+		if err == nil {
+			n += copy(b[n:], f.desk.piece[at%task.PieceSize:])
+		}
+	}
 	if err != nil {
-		return processor, nil
+		return n, inputError(in, offset+int64(n), err)
 	}
-	file := os.NewFile(uintptr(number), "shared memory")
-	defer file.Close()
-	if s.extensions.Card == nil {
-		return nil, fmt.Errorf("%w: this program was built without support for GPUs", ErrEngine)
+	return n, nil
+}
+
+func (d *cardDesk) fetch(n need) error {
+	if d.piece != nil && d.fetched == n {
+		return nil
 	}
-	ask := func(r offload.Request, payload, answer []byte) {
-		s.pieces.ask(frameKind(r), append(newFrame(len(payload)), payload...), answer)
-	}
-	return s.extensions.Card(file, ask, processor), nil
+	_, size := d.feed.inputs[n.input].piece(n.piece)
+	d.piece = slices.Grow(d.piece[:0], int(size))[:size]
+	d.fetched = n
+	return d.feed.fetch(d.ctx, d.feed.count(n), d.piece, d.wall)
 }

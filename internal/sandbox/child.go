@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
-	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 )
 
 // ErrNoMemory comes with ErrChildDied where the system refused the child more memory.
@@ -21,11 +20,9 @@ const (
 	unmeteredChildArgument = "sandbox-child-unmetered" // for measurements alone: nothing stops a program in it
 )
 
-// Extensions are the child's counterparts of Runner.Native and Runner.Card. With the zero value, a child runs only
-// WebAssembly, on the CPU.
+// Extensions are the child's counterpart of Runner.Native. With the zero value, a child runs only WebAssembly.
 type Extensions struct {
 	Native NativeRuntime
-	Card   offload.Attach
 }
 
 // Child is what a process does that was started so, or nil. Ask before building a command line: that would take a third

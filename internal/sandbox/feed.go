@@ -22,6 +22,8 @@ type feed struct {
 	inputs []InputFile
 	asked  [][]uint8 // how often, by input and piece
 	needs  chan wish // asked for and not begun
+
+	fetching sync.Mutex // a graphics card fetches pieces too
 }
 
 // wish is a piece that the child has asked for.
@@ -43,18 +45,24 @@ func newFeed(inputs []InputFile) *feed {
 // ask takes what the child asks for, and refuses what no honest child does: while it waits its time stands still, so
 // there must be an end. A streamed input may be read any number of times, so from the third on, the time counts.
 func (f *feed) ask(n need) error {
-	asked := &f.asked[n.input][n.piece]
-	w := wish{need: n, timed: *asked == 2}
+	w := f.count(n)
 	if w.timed && !f.inputs[n.input].streamed {
 		return fmt.Errorf("piece %d of input %d was requested three times", n.piece, n.input)
 	}
-	*asked = min(*asked+1, 2)
 	select {
 	case f.needs <- w:
 		return nil
 	default:
 		return fmt.Errorf("piece %d of input %d was requested before an earlier piece arrived", n.piece, n.input)
 	}
+}
+
+// count notes that a piece is needed once more.
+func (f *feed) count(n need) wish {
+	asked := &f.asked[n.input][n.piece]
+	w := wish{need: n, timed: *asked == 2}
+	*asked = min(*asked+1, 2)
+	return w
 }
 
 // end says that nothing will be asked any more.
@@ -70,7 +78,7 @@ func (f *feed) run(ctx context.Context, p *process, wall *wall) error {
 		in := &f.inputs[n.input]
 		from, size := in.piece(n.piece)
 		frame := frame[:frameHead+size]
-		err := n.fetch(ctx, in, frame[frameHead:], wall)
+		err := f.fetch(ctx, n, frame[frameHead:], wall)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -85,12 +93,14 @@ func (f *feed) run(ctx context.Context, p *process, wall *wall) error {
 	return nil
 }
 
-func (w wish) fetch(ctx context.Context, in *InputFile, b []byte, wall *wall) error {
+func (f *feed) fetch(ctx context.Context, w wish, b []byte, wall *wall) error {
+	f.fetching.Lock()
+	defer f.fetching.Unlock()
 	if !w.timed {
 		wall.pause()
 		defer wall.resume()
 	}
-	return in.Piece(ctx, w.piece, b)
+	return f.inputs[w.input].Piece(ctx, w.piece, b)
 }
 
 // wall is an attempt's limit on time. It stands still while the program is held or waits for a piece.
@@ -124,6 +134,13 @@ func (w *wall) resume() {
 		w.began = time.Now()
 		w.timer.Reset(w.left)
 	}
+}
+
+// charge counts some of the present pause after all.
+func (w *wall) charge(d time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.left -= d
 }
 
 func (w *wall) end() { w.timer.Stop() }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
+	"github.com/sheafgrid/sheaf/internal/tensor"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -38,11 +39,9 @@ const (
 	framePassed frameKind = 'M'
 	frameTrail  frameKind = 'R'
 
-	// Child to parent, one at a time: what the graphics card takes, that it compute a block, or that the last one is wrong.
-	frameAskOffer = frameKind(offload.AskOffer)
-	frameBlock    = frameKind(offload.Compute)
-	frameRefute   = frameKind(offload.Refute)
-	frameCard     = frameKind('G') // parent to child: the offer, or whether the block was computed
+	frameBorrow frameKind = 'A' // child to parent: the program has begun, and asks for a graphics card
+	frameList   frameKind = 'B' // child to parent: a list for that card
+	frameCard   frameKind = 'G' // parent to child: whether it gets the card, or the list's reply
 
 	// Child to parent, once, before the program begins, if asked for: the length of the translation behind it.
 	frameTranslation frameKind = 'T'
@@ -77,8 +76,8 @@ var maxFrame = [256]uint32{
 	frameTranslation: 8,
 	frameUnit:        maxUnit,
 	frameCode:        maxUnitCode,
-	frameBlock:       offload.MaxRequest,
-	frameCard:        uint32(offload.MaxAnswer),
+	frameList:        uint32(offload.MaxList),
+	frameCard:        tensor.MaxData,
 	frameStdout:      logTail,
 	frameStderr:      logTail,
 }

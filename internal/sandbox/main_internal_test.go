@@ -16,14 +16,13 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/containers/container"
-	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/lab/gputest"
 	"github.com/sheafgrid/sheaf/lab/tabtest"
 	"github.com/sheafgrid/sheaf/task"
 )
 
-var allExtensions = Extensions{Native: container.Runtime{}, Card: gpu.Attach}
+var allExtensions = Extensions{Native: container.Runtime{}}
 
 // TestMain makes the test binary what the tests run as a child: the sandbox
 // itself, the same in an emulator that lacks the system's walls, a child that
@@ -150,7 +149,8 @@ var fakes = map[string]func(){
 	},
 	"long log":         func() { say(framed(frameStdout, make([]byte, logTail+1))) },
 	"no walls":         func() { say(framed(frameWalls, nil)) },
-	"a block":          func() { say(framed(frameBlock, make([]byte, 8))) },
+	"a list":           func() { say(framed(frameList, make([]byte, 4))) },
+	"a loan":           func() { say(framed(frameBorrow, nil)) },
 	"a card":           func() { say(framed(frameCard, nil)) },
 	"a piece":          func() { say(framed(framePiece, []byte("x"))) },
 	"needs nothing":    func() { say(framed(frameNeed, encodeNeed(need{0, 0})[frameHead:])) },

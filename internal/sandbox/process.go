@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
-	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -57,8 +56,8 @@ type process struct {
 	ending   bool          // see hurrySave
 }
 
-// start starts a child that may use the given bytes of memory. ended kills the child, and releases its cgroup and GPU.
-func (r *run) start(ctx context.Context, memory uint64, wall *wall) (p *process, ended func(), err error) {
+// start starts a child that may use the given bytes of memory. ended kills the child, and releases its cgroup.
+func (r *run) start(memory uint64) (p *process, ended func(), err error) {
 	enter, leave := func(*exec.Cmd) {}, func() {}
 	if r.Group != nil {
 		enter, leave, err = r.Group.Add(memory, child.ThreadLimit(r.Meter, r.Setup.Cores()))
@@ -66,34 +65,20 @@ func (r *run) start(ctx context.Context, memory uint64, wall *wall) (p *process,
 			return nil, nil, fmt.Errorf("sandbox: %w", err)
 		}
 	}
-	var loan offload.Loan
-	var cardMemory *os.File
-	if r.Card != nil && !r.native() && !r.inspect {
-		loan, cardMemory = r.Card.Share(ctx)
-	}
-	giveBack := func() {
-		if loan != nil {
-			loan.Close()
-		}
-		leave()
-	}
-	p, err = launch(r.Command, child.Options{Mode: r.mode, Memory: memory}, enter, r.urge, func(cmd *exec.Cmd) { r.configure(cmd, cardMemory) })
+	p, err = launch(r.Command, child.Options{Mode: r.mode, Memory: memory}, enter, r.urge, r.configure)
 	if err != nil {
-		giveBack()
+		leave()
 		if r.native() {
 			err = r.Native.ExplainStart(err)
 		}
 		return nil, nil, err
-	}
-	if loan != nil {
-		r.card = &cardDesk{loan, p.requests, wall, cardCredit}
 	}
 	if !r.eager() {
 		child.LowerPriority(p.cmd.Process)
 	}
 	return p, func() {
 		p.end()
-		giveBack()
+		leave()
 	}, nil
 }
 
@@ -104,7 +89,7 @@ const sharedVariable = "SHEAF_TRANSLATION"
 const compilerThreads = "RAYON_NUM_THREADS"
 
 // configure gives a child the namespaces, files and environment variables that this run needs.
-func (r *run) configure(cmd *exec.Cmd, cardMemory *os.File) {
+func (r *run) configure(cmd *exec.Cmd) {
 	set := func(name string, value any) { cmd.Env = append(cmd.Env, fmt.Sprint(name, "=", value)) }
 	if r.native() {
 		r.Native.Prepare(cmd, r.Image)
@@ -116,9 +101,8 @@ func (r *run) configure(cmd *exec.Cmd, cardMemory *os.File) {
 		set(sharedVariable, 1)
 		cmd.ExtraFiles = []*os.File{r.shared}
 	}
-	if cardMemory != nil {
-		set(cardVariable, 3+len(cmd.ExtraFiles))
-		cmd.ExtraFiles = append(cmd.ExtraFiles, cardMemory)
+	if r.offersCard() {
+		set(cardVariable, 1)
 	}
 	// A large module is compiled on several cores if a user is waiting for it. A volunteer's task gets one core.
 	if r.Eager && r.Engine == EngineWasmtime && r.compilesLong() {

@@ -24,7 +24,7 @@ type process struct {
 	done     chan struct{} // nil: only saves waits for it
 }
 
-func (r *run) start(context.Context, uint64, *wall) (p *process, ended func(), err error) {
+func (r *run) start(uint64) (p *process, ended func(), err error) {
 	m := r.findResident()
 	if m != nil {
 		p = startWorker("", r.rehearsed, m.compiled)

@@ -21,7 +21,7 @@ var errEnded = errors.New("no reply received")
 // errUnasked: the child sent the program's state, and was not asked to.
 var errUnasked = errors.New("received a checkpoint that was not requested")
 
-// receiveOutcome reads the answer. Errors wrap errEnded, ErrBadReply, what the child says, or a writer's error.
+// receiveOutcome reads the answer. Errors wrap errEnded, ErrBadReply, what the child says, or a card's or a writer's error.
 func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 	var buffer []byte
 	landlock := 0
@@ -31,7 +31,11 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 		if err != nil {
 			return Outcome{}, err
 		}
+		if err := r.card.serve(kind, payload); err != nil {
+			return Outcome{}, err
+		}
 		switch kind {
+		case frameBorrow, frameList: // they have been served
 		case frameWalls:
 			if len(payload) != 1 {
 				err = errors.New("invalid isolation report")
@@ -68,8 +72,6 @@ func (r *run) receiveOutcome(replies io.Reader, feed *feed) (Outcome, error) {
 			if n, err = decodeNeed(payload, r.Inputs); err == nil {
 				err = feed.ask(n)
 			}
-		case frameAskOffer, frameBlock, frameRefute:
-			err = r.card.serve(kind, payload)
 		case frameUnit:
 			err = r.units.serve(payload)
 		case frameState, frameUnsaved:

@@ -111,6 +111,11 @@ type InputFile struct {
 	// Digest is that of its bytes, which a program with tensors may ask for. If it is zero, Run computes it from Content.
 	Digest task.Digest
 
+	// Origin says who supplies these bytes, and by which proof. A graphics card shares loaded weights among the inputs
+	// that have the same Origin, Digest and Size, so that must imply the same bytes and the same right to read them.
+	// An input without an Origin shares nothing.
+	Origin string
+
 	// Piece takes the place of Content. It fills b with piece n, from n·task.PieceSize on, when the program first reads
 	// of it. The program and its limit on time stand still meanwhile, so it may wait for a network. Calls come one at a
 	// time, at most twice for each piece unless Run begins again or task.Streams holds, and never after Run has returned.
@@ -373,7 +378,8 @@ type Progress struct {
 func ForTask(t *task.Task, module []byte) Request {
 	q := Request{Module: module, Digest: t.Program, Meter: t.Meter, Args: t.Args, Limits: t.Limits, Seed: t.Seed, Stdin: t.Stdin, Setup: t.Setup}
 	for _, in := range t.Inputs {
-		q.Inputs = append(q.Inputs, InputFile{Path: in.Path, Size: in.Length, Digest: in.Digest, Content: strings.NewReader("")})
+		origin := fmt.Sprint(in.Blob, in.Offset, in.Pieces) // the caller verifies the bytes by one of these, or by Digest
+		q.Inputs = append(q.Inputs, InputFile{Path: in.Path, Size: in.Length, Digest: in.Digest, Origin: origin, Content: strings.NewReader("")})
 	}
 	return q
 }

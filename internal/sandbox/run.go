@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -24,6 +25,8 @@ type run struct {
 	rehearsed bool // see errRehearsed
 	compiling bool // the child is compiling a large module
 
+	cardLosses int
+
 	keeper *keeper  // stores checkpoints; nil if the request has no Checkpoint
 	saved  *os.File // the checkpoint to resume from, or nil
 	saves  *saves   // asks for checkpoints; only for a native program that has them
@@ -37,7 +40,7 @@ type run struct {
 	log   task.Log // as the child sent it
 }
 
-// runModule runs a WebAssembly module. It starts over at most once for each of three reasons.
+// runModule runs a WebAssembly module. It starts over at most once for each reason, except for the loss of a card.
 func (r run) runModule(ctx context.Context) (Outcome, error) {
 	if r.Engine == EngineWasmtime && !child.HasSpace(r.spaceNeed(r.Engine, r.moduleSize())) {
 		r.Engine = EngineCompiler
@@ -52,6 +55,10 @@ func (r run) runModule(ctx context.Context) (Outcome, error) {
 			r.Engine = EngineCompiler
 		case errors.Is(err, errRehearsed) && !r.rehearsed:
 			r.rehearsed = true
+		case errors.Is(err, offload.ErrLost) && r.cardLosses < maxCardLosses:
+			r.cardLosses++ // the card may be back when the program next needs it
+		case errors.Is(err, offload.ErrLost), errors.Is(err, offload.ErrFull):
+			r.Card = nil
 		default:
 			return o, err
 		}
@@ -162,7 +169,7 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 		return Outcome{}, interrupted(ctx)
 	}
 	defer r.allowCompiling(wall)()
-	p, ended, err := r.start(ctx, memory, wall)
+	p, ended, err := r.start(memory)
 	if err != nil {
 		return Outcome{}, err
 	}
@@ -180,6 +187,7 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 	feeding, endFeed := context.WithCancel(ctx)
 	fed, feed := make(chan error, 1), newFeed(r.Inputs)
 	go func() { fed <- feed.run(feeding, p, wall) }()
+	giveCardBack := r.openCardDesk(feeding, p.requests, wall, feed)
 	o, err := r.guard.run(ctx, func() (Outcome, error) {
 		defer wall.end() // the guard's wait does not count
 		return r.receiveOutcome(p.replies, feed)
@@ -187,6 +195,7 @@ func (r run) runChild(ctx context.Context, memory uint64) (Outcome, error) {
 	p.end()
 	feed.end()
 	endFeed()
+	_ = giveCardBack() // only a child without an outcome still has it
 	inputErr := <-fed
 	if !errors.Is(inputErr, ErrInput) {
 		select {

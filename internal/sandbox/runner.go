@@ -30,7 +30,8 @@ type Runner struct {
 	// empty, KernelsVariable decides, or else the fastest is taken.
 	Kernels string
 
-	// Card, where it is not nil, lends programs a graphics card for their products. The outcome does not depend on it.
+	// Card, where it is not nil, lends programs a graphics card for their tensors. The outcome does not depend on it: a
+	// program that loses the card goes back to its checkpoint, and has the memory to continue on the CPU.
 	Card offload.Card
 
 	// Eager is for programs that somebody waits for: the rest of the machine does not go first.

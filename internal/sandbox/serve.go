@@ -113,7 +113,7 @@ func (r *replies) send(k frameKind, frame []byte) error {
 		if r.done {
 			return nil
 		}
-	case frameNeed, frameUnit, frameAskOffer, frameBlock, frameRefute, frameState, frameUnsaved, framePassed, frameTrail, frameWalls:
+	case frameNeed, frameUnit, frameBorrow, frameList, frameState, frameUnsaved, framePassed, frameTrail, frameWalls:
 	default:
 		r.done = true
 	}
@@ -129,9 +129,10 @@ func (s *session) serveModule(confine func() (child.Isolation, error), prepare p
 	if s.shared, err = mapShared(); err != nil {
 		return err
 	}
-	if s.multiply, err = s.multiplier(); err != nil {
-		return err
+	if s.kernels, err = matrix.Named(os.Getenv(KernelsVariable)); err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrEngine, KernelsVariable, err)
 	}
+	s.multiply = matrix.NewProcessor(s.kernels).Multiply
 	isolation, err := confine()
 	if err != nil {
 		return fmt.Errorf("%w: this process cannot be confined: %w", ErrEngine, err)

@@ -15,6 +15,9 @@ import (
 // chooseDevice returns what runs the program's lists until it ends or begins again. A Load's File is an index into
 // inputs, which are those of the request unless that has an archive.
 func (s *session) chooseDevice(inputs []wasi.Input) tensor.Device {
+	if card, lent := s.borrowCard(); lent {
+		return card
+	}
 	var files []io.ReaderAt
 	for _, in := range inputs {
 		files = append(files, in.Reader())

@@ -102,7 +102,6 @@ func (r *run) unitCode(ctx context.Context, unit []byte) (code []byte, err error
 	began, wall := time.Now(), task.Millis(r.units.allowance.Milliseconds())
 	q := Request{Module: unit, Meter: r.Meter, Limits: task.Limits{Work: 1, Memory: 512 << 20, Wall: wall}, Hold: r.Hold}
 	compiler := run{Runner: r.Runner, mode: r.mode, order: order{Request: q, unit: true, wanted: true}, keep: func(made []byte) { code = made }}
-	compiler.Card = nil
 	o, err := compiler.runUncached(ctx)
 	if err != nil {
 		return nil, err

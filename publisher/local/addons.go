@@ -12,6 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/python/trials"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/software"
@@ -21,13 +22,19 @@ import (
 // Go programs that use this package can run scripts and containers without any setup. Therefore
 // this file imports add-ons although it belongs to the core.
 
-// extensions returns what a sandbox process can do besides running WebAssembly on the CPU.
+// extensions returns what a sandbox process can do besides running WebAssembly.
 func extensions() sandbox.Extensions {
-	return sandbox.Extensions{Native: container.Runtime{}, Card: gpu.Attach}
+	return sandbox.Extensions{Native: container.Runtime{}}
 }
 
 // ownMemory returns how many bytes of this machine's memory tasks may use, or 0 if that is unknown.
 func ownMemory() uint64 { return machine.ForTasks(0).Memory }
+
+// OpenCard tests this machine's best graphics card, even an emulated one, and returns it for sandbox.Runner.Card. say is
+// told if tasks have to leave the card. The caller must close it.
+func OpenCard(ctx context.Context, say func(format string, args ...any)) (*gpu.Lender, error) {
+	return gpu.Helper{Eager: true}.Open(ctx, offload.Always, 0, func(why error) { say("the CPU takes over from the GPU: %v", why) })
+}
 
 // addNative lets a runner run the user's own native programs and images.
 func addNative(r *sandbox.Runner, say func(format string, args ...any)) {

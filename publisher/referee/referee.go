@@ -18,6 +18,7 @@ import (
 	"sync"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
@@ -33,6 +34,7 @@ type Config struct {
 	Sample uint64                           // units in the first sample, however long they take
 	Bound  uint32                           // the sample must show this bound, however long that takes
 	Cores  int                              // tasks at a time; the default is half the CPUs
+	Card   offload.Card                     // runs models, if it is not nil; see local.OpenCard
 	Say    func(format string, args ...any) // receives remarks for the user, and the progress of long samples
 }
 
@@ -61,7 +63,11 @@ func New(a *account.Account, c Config) *Referee {
 	}
 	r := &Referee{Config: c, account: a, files: store{account: a}, cores: make(chan struct{}, c.Cores)}
 	// Remarks about compiling would suggest that the job itself runs here.
-	r.runner = sync.OnceValues(func() (sandbox.Runner, error) { return local.NewRunner(func(string, ...any) {}) })
+	r.runner = sync.OnceValues(func() (sandbox.Runner, error) {
+		runner, err := local.NewRunner(func(string, ...any) {})
+		runner.Card = c.Card
+		return runner, err
+	})
 	return r
 }
 

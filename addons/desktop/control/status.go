@@ -8,6 +8,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop/settings"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/remote"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -45,7 +46,8 @@ type Status struct {
 
 // Card is what the graphics card does.
 type Card struct {
-	Name     string `json:"name,omitempty"` // missing: none is chosen
+	offload.Info // missing: none is chosen
+
 	InUse    bool   `json:"in_use"`
 	Failed   bool   `json:"failed,omitempty"` // there is none to use, or it was dropped
 	Products uint64 `json:"products"`         // since the client was started

@@ -179,5 +179,5 @@ func (c *Card) Summary() string {
 	if c.Name == "" {
 		return c.Text
 	}
-	return fmt.Sprintf("%s, %s so far. %s", c.Name, terminal.Plural(c.Products, "product"), c.Text)
+	return fmt.Sprintf("%s; %s so far. %s", c.Describe(), terminal.Plural(c.Products, "product"), c.Text)
 }

@@ -19,9 +19,9 @@ import (
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
-	"github.com/sheafgrid/sheaf/internal/matrix"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
@@ -111,24 +111,20 @@ func CheckNative(ctx context.Context, dir string) Finding {
 	return passed("native", "native programs can run if you allow them for a project; so can container images of up to %s (disk_mib)", quantity.BytesText(client.ImageRoom(&r)))
 }
 
-// checkGPUs reports what each GPU can do, and returns a finding about the client's use of the best GPU. running is nil
+// checkGPUs tests the best GPU, and returns a finding about the client's use of it. running is nil
 // unless a running client may use a GPU. A missing GPU is a problem only if the owner has allowed its use.
 func (d Doctor) checkGPUs(ctx context.Context, r plan.Rules, running *control.Card) Finding {
 	const name = "graphics"
-	wanted := r.When.Card
-	cards, failures, err := gpu.Helper{Eager: true}.Survey(ctx)
-	for _, f := range failures { // not an alarm, since the other driver may be all that the card needs
-		d.Report(passed(f.API, "not available: %v", f.Err))
+	wanted, mode := r.When.Card, offload.Hardware
+	if wanted.Always {
+		mode = offload.Always
 	}
-	for _, card := range cards {
-		d.Report(passed(card.ID, "%s (%s)", card.Name, card.Driver))
-		for _, t := range matrix.Types {
-			d.Report(passed(card.ID, "%s: %s", t, card.Types[t]))
-		}
-	}
-	var best gpu.Card
+	var best offload.Info
+	lender, err := gpu.Helper{Eager: true}.Open(ctx, mode, r.Memory, func(error) {})
 	if err == nil {
-		best, err = gpu.Best(cards, wanted.Always)
+		best = lender.Status().Info
+		lender.Close()
+		d.Report(passed("gpu", "%s; it passed the self-test (%s)", best.Describe(), best.Driver))
 	}
 	switch {
 	case err != nil && wanted.Allowed:

@@ -201,7 +201,7 @@ func gpu(card *plan.CardRules) field {
 	if card.Always {
 		value = "always"
 	}
-	return field{"gpu", "yes or no: whether tasks may multiply matrices on the GPU; always: even when that is slower", value, func(v string) error {
+	return field{"gpu", "yes or no: whether tasks may run models on the GPU; always: even on one that the CPU emulates", value, func(v string) error {
 		yes, known := quantity.Yes(v)
 		card.Always = strings.EqualFold(v, "always")
 		card.Allowed = yes || card.Always

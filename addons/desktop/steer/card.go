@@ -8,24 +8,24 @@ import (
 	"github.com/sheafgrid/sheaf/client"
 )
 
-// cardLinger is how long a graphics card counts as in use after it has computed a block.
+// cardLinger is how long a graphics card counts as in use after it has run a list.
 const cardLinger = 5 * time.Second
 
 // describeCard tells the owner what the graphics card is doing.
 func describeCard(s client.CardStatus, now time.Time) *control.Card {
-	c := &control.Card{Name: s.Card, Failed: s.Err != nil, Products: s.Products}
+	c := &control.Card{Info: s.Info, Failed: s.Err != nil, Products: s.Products}
 	c.InUse = s.Rests.Code == "" && s.Err == nil && now.Sub(s.UsedAt) < cardLinger
 	switch {
 	case s.Err != nil:
 		c.Text = fmt.Sprintf("Not in use: %v.", s.Err)
 	case s.Rests.Code != "":
 		c.Text = s.Rests.Text
-	case s.Card == "":
+	case s.Name == "":
 		c.Text = "Being tested and benchmarked."
 	case c.InUse:
 		c.Text = "In use."
 	default:
-		c.Text = "Ready for tasks that multiply large matrices."
+		c.Text = "Ready for tasks that run models."
 	}
 	return c
 }

@@ -11,6 +11,8 @@ import (
 
 	landlock "github.com/landlock-lsm/go-landlock/landlock/syscall"
 	"golang.org/x/sys/unix"
+
+	"github.com/sheafgrid/sheaf/addons/gpu"
 )
 
 // confinedVariable tells a process that it stands behind its walls.
@@ -34,6 +36,15 @@ func Confine() error {
 		}
 	}
 	return unix.Exec(self, os.Args, append(os.Environ(), confinedVariable+"=1"))
+}
+
+// TakeOutput returns standard output, and has drivers print to standard error instead.
+func TakeOutput() (*os.File, error) {
+	replies, err := unix.Dup(unix.Stdout)
+	if err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(replies), "replies"), unix.Dup3(unix.Stderr, unix.Stdout, 0)
 }
 
 const self = "/proc/self/exe"
@@ -77,10 +88,12 @@ func restrictFiles() error {
 	const (
 		read  = landlock.AccessFSReadFile | landlock.AccessFSReadDir | landlock.AccessFSExecute
 		write = landlock.AccessFSReadFile | landlock.AccessFSWriteFile | landlock.AccessFSTruncate | landlock.AccessFSIoctlDev
+		keep  = write | landlock.AccessFSReadDir | landlock.AccessFSMakeReg | landlock.AccessFSMakeDir | landlock.AccessFSRemoveFile
 	)
 	err = errors.Join(
 		allow(rules, read, slices.Concat(readable, namedByUser())...),
 		allow(rules, write&handled.HandledAccessFS, writable...),
+		allow(rules, keep&handled.HandledAccessFS, os.Getenv(gpu.CacheVariable)),
 		allow(rules, landlock.AccessFSReadDir, "/dev"))
 	if err != nil {
 		return fmt.Errorf("landlock: %w", err)

@@ -10,9 +10,11 @@ import (
 	"testing"
 
 	landlock "github.com/landlock-lsm/go-landlock/landlock/syscall"
+
+	"github.com/sheafgrid/sheaf/addons/gpu"
 )
 
-// A confined process reads the system's libraries, and reaches neither the test's file nor its listeners.
+// A confined process reads the system's libraries and writes to its cache, but reaches neither the test's file nor its listeners.
 func TestConfine(t *testing.T) {
 	if dir := os.Getenv("CONFINED_DIR"); dir != "" {
 		tryWalls(t, dir, os.Getenv("CONFINED_ADDRESS"))
@@ -35,7 +37,7 @@ func TestConfine(t *testing.T) {
 	}
 	listen("unix", filepath.Join(dir, "socket"))
 	cmd := exec.Command(os.Args[0], "-test.run=^TestConfine$")
-	cmd.Env = []string{"CONFINED_DIR=" + dir, "CONFINED_ADDRESS=" + listen("tcp", "127.0.0.1:0")}
+	cmd.Env = []string{gpu.CacheVariable + "=" + t.TempDir(), "CONFINED_DIR=" + dir, "CONFINED_ADDRESS=" + listen("tcp", "127.0.0.1:0")}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, out)
 	}
@@ -46,6 +48,9 @@ func tryWalls(t *testing.T, dir, address string) {
 		t.Fatal(err)
 	}
 	if _, err := os.ReadDir("/usr/lib"); err != nil {
+		t.Error(err)
+	}
+	if err := os.WriteFile(filepath.Join(os.Getenv(gpu.CacheVariable), "shader"), nil, 0o600); err != nil {
 		t.Error(err)
 	}
 	errorOf := func(_ any, err error) error { return err }

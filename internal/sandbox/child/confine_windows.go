@@ -13,12 +13,12 @@ import (
 // Confine completes the isolation that Start began.
 func Confine() (Isolation, error) {
 	if os.Getenv(strictVariable) == "" {
-		return Isolation{}, lowerIntegrity()
+		return Isolation{}, SetIntegrity(lowestIntegrity)
 	}
 	if !inAppContainer() {
 		return Isolation{}, errors.New("it was not started in an AppContainer")
 	}
-	_ = lowerIntegrity() // a container has low integrity already; this also makes its own directory read-only
+	_ = SetIntegrity(lowestIntegrity) // a container has low integrity already; this also makes its own directory read-only
 	return Isolation{}, nil
 }
 
@@ -29,9 +29,15 @@ func inAppContainer() bool {
 	return err == nil && inside != 0
 }
 
-// lowerIntegrity gives this process the lowest integrity level, so that it cannot write to any object of a higher level.
-func lowerIntegrity() error {
-	untrusted, err := windows.StringToSid("S-1-16-0")
+// The SIDs of two integrity levels.
+const (
+	LowIntegrity    = "S-1-16-4096"
+	lowestIntegrity = "S-1-16-0"
+)
+
+// SetIntegrity lowers this process's integrity level, so that it cannot write to any object of a higher level.
+func SetIntegrity(level string) error {
+	sid, err := windows.StringToSid(level)
 	if err != nil {
 		return err
 	}
@@ -40,7 +46,7 @@ func lowerIntegrity() error {
 		return fmt.Errorf("opening the process token: %w", err)
 	}
 	defer token.Close()
-	label := windows.Tokenmandatorylabel{Label: windows.SIDAndAttributes{Sid: untrusted, Attributes: windows.SE_GROUP_INTEGRITY}}
+	label := windows.Tokenmandatorylabel{Label: windows.SIDAndAttributes{Sid: sid, Attributes: windows.SE_GROUP_INTEGRITY}}
 	if err := windows.SetTokenInformation(token, windows.TokenIntegrityLevel, (*byte)(unsafe.Pointer(&label)), label.Size()); err != nil {
 		return fmt.Errorf("lowering the integrity level: %w", err)
 	}

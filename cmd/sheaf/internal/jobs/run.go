@@ -30,6 +30,7 @@ type runCommand struct {
 	cli.YesFlag
 	Out   string `help:"Keep all outputs in this directory, as sheaf job fetch does." placeholder:"DIR"`
 	Cores int    `help:"How many tasks run at a time. Default: one for each core." placeholder:"N"`
+	GPU   bool   `name:"gpu" help:"Run models on the GPU. The results are the same."`
 	tables.GatherFlag
 	tables.Flags
 }
@@ -80,6 +81,16 @@ func (c *runCommand) Run(a *app) error {
 	}
 	if r.runner, err = local.NewRunner(a.Warn); err != nil {
 		return err
+	}
+	if c.GPU {
+		card, err := local.OpenCard(a.Context, a.Warn)
+		if err != nil {
+			return fmt.Errorf("--gpu: %w", err)
+		}
+		defer card.Close()
+		r.runner.Card = card
+		r.Say("Using %s.", card.Status().Describe())
+		defer func() { r.Say("%s ran on the GPU.", terminal.Plural(card.Status().Products, "matrix product")) }()
 	}
 	if plan.Job() == nil { // Open changes a chain's directory, so ask first
 		if err := c.ConfirmSize(a, plan.MaxTasks()); err != nil {

@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/tables"
@@ -9,6 +10,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -21,6 +23,7 @@ type recomputeFlags struct {
 	Model  []string `help:"With --from: the model, as it was given to sheaf job submit. Can be repeated." sep:"none" placeholder:"NAME[@REVISION]"`
 
 	AllowNative bool `help:"Agree to run the job's program even if it is native. Do so only if you would install its author's software yourself."`
+	GPU         bool `name:"gpu" help:"Recompute the tasks of models on the GPU."`
 	cli.ServerFlags
 }
 
@@ -33,6 +36,9 @@ func (f *recomputeFlags) check() error {
 	}
 	if f.From != "" && !f.wanted() {
 		return terminal.Usagef("--from supplies the files for a sample; add --sample N or --bound RATE")
+	}
+	if f.GPU && !f.wanted() {
+		return terminal.Usagef("--gpu recomputes a sample; add --sample N or --bound RATE")
 	}
 	if f.From == "" && len(f.Model) > 0 {
 		return terminal.Usagef("--model belongs to the job that --from names; add --from FILE")
@@ -62,7 +68,16 @@ func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string, v
 	}
 	a.Say("Recomputing a random sample on this machine.")
 	sample, bound := *cmp.Or(f.Sample, new(uint64)), *cmp.Or(f.Bound, new(float64))
-	r := referee.New(f.cluster(a, cluster), referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Say: a.Warn})
+	config := referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Say: a.Warn}
+	if f.GPU {
+		card, err := local.OpenCard(a.Context, a.Warn)
+		if err != nil {
+			return referee.Report{}, fmt.Errorf("--gpu: %w", err)
+		}
+		defer card.Close()
+		config.Card = card
+	}
+	r := referee.New(f.cluster(a, cluster), config)
 	if f.From != "" {
 		file, err := (&tables.JobFlags{File: f.From, Model: f.Model}).Load(a, f.Python(a))
 		if err != nil {
