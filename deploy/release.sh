@@ -12,14 +12,15 @@
 # What is in dist/ then belongs at that address. Programs trust the key that they were released
 # with: to change it, release one more version with the old key and RELEASE_KEY=new public key.
 #
-# It needs Debian 12 with the packages that `deploy/release.sh --packages` lists. The programs for linux/amd64 and
+# It needs Debian 12 with the packages that `deploy/release.sh --packages` lists, and the tools that
+# addons/gpu/kernels.sh names. The programs for linux/amd64 and
 # Windows always have the faster engine, wasmtime; that for linux/arm64 has it if gcc-aarch64-linux-gnu is installed.
 # PLATFORMS=linux/amd64 builds for fewer systems, and OUT names another folder. deploy/check.sh tries a release.
 # SIGN_WINDOWS and SIGN_MACOS name programs that sign a file in place: see docs/build/releases.md.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ "${1-}" = --packages ]; then
-  echo clang-{14,19} lld-{14,19} llvm-19 wasi-libc libclang-rt-{14,19}-dev-wasm32 libc++{,abi}-19-dev-wasm32 gcc g++ make python3 brotli glslang-tools spirv-tools \
+  echo clang-{14,19} lld-{14,19} llvm-19 wasi-libc libclang-rt-{14,19}-dev-wasm32 libc++{,abi}-19-dev-wasm32 gcc g++ make python3 brotli \
     gcc-mingw-w64-x86-64-win32 wixl msitools umoci jq ca-certificates binutils curl
   exit
 fi
@@ -115,6 +116,7 @@ for platform in $platforms; do
   if [ "$platform" = windows/amd64 ]; then
     echo "$platform, with wasmtime"
     deploy/windows/build.sh "$version" "$out" "$trusted" "$from"
+    install -m 755 "$out/sheaf-gpu-windows-amd64.exe" "$work/$name/sheaf-gpu.exe"
     install -m 755 "$out/sheaf-tray-windows-amd64.exe" "$work/$name/sheaf-tray.exe"
   else
     build "$system" "$arch" "$program"

@@ -22,7 +22,7 @@ var builds = map[string][]string{
 	"GOOS=darwin GOARCH=arm64 CGO_ENABLED=0":  {"./cmd/sheaf"},
 	"GOOS=darwin GOARCH=amd64 CGO_ENABLED=0":  {"./cmd/sheaf"},
 	"GOOS=windows GOARCH=amd64 CGO_ENABLED=1": {"-tags=wasmtime", "./cmd/sheaf"},
-	"GOOS=windows GOARCH=amd64 CGO_ENABLED=0": {"./cmd/sheaf", "./cmd/sheaf-tray"},
+	"GOOS=windows GOARCH=amd64 CGO_ENABLED=0": {"./cmd/sheaf", "./cmd/sheaf-gpu", "./cmd/sheaf-tray"},
 	"GOOS=js GOARCH=wasm CGO_ENABLED=0":       {"./addons/site/sheaf-tab"},
 }
 

@@ -33,7 +33,7 @@ type part struct {
 func (p Program) companions() (installed []Program) {
 	dir := filepath.Dir(p.path)
 	for _, dir := range []string{dir, filepath.Join(dir, "..", "share", "sheaf")} {
-		for _, name := range []string{Licenses, GPUHelper, Tray} {
+		for _, name := range []string{Licenses, GPUHelper, GPUHelper + ".exe", Tray} {
 			path := filepath.Join(dir, name)
 			if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() { // a link leads to another installation
 				installed = append(installed, Program{path})

@@ -58,7 +58,7 @@ func (u *Updater) probe(ctx context.Context, parts []part, version Version, path
 		switch p.name() {
 		case Tray:
 			_, _, err = run(ctx, patience, "", path(p.Program), "--check")
-		case GPUHelper:
+		case GPUHelper, GPUHelper + ".exe":
 			if startHelper(ctx, p.path) == nil { // otherwise this system cannot load any version of it
 				err = startHelper(ctx, path(p.Program))
 			}

@@ -198,7 +198,7 @@ var (
 	tarballName   = lazyregexp.New(`^sheaf-[0-9.]+-([a-z]+)-([a-z0-9]+)\.tar\.gz$`)
 	packageName   = lazyregexp.New(`^sheaf_[0-9.]+_([a-z0-9]+)\.deb$`)
 	installerName = lazyregexp.New(`^sheaf-[0-9.]+-windows-([a-z0-9]+)\.msi$`)
-	extraName     = lazyregexp.New(`^(sheaf-gpu-linux-[a-z0-9]+|sheaf-tray-windows-[a-z0-9]+\.exe|python(-data|-science)?\.wasm|[a-z]+(-science)?-licenses\.txt|sources\.tar)$`)
+	extraName     = lazyregexp.New(`^(sheaf-gpu-linux-[a-z0-9]+|sheaf-(gpu|tray)-windows-[a-z0-9]+\.exe|python(-data|-science)?\.wasm|[a-z]+(-science)?-licenses\.txt|sources\.tar)$`)
 )
 
 // parseSums reads what sha256sum printed, and keeps the files of known kinds. Their names are safe in a path, a
