@@ -82,6 +82,23 @@ fetch_lists() { once lists flock "$BUILT/apt.lock" apt-get update -qq; }
 
 install_tool() { GOBIN="$TOOLS" once "tool-${1//\//-}" go install "$1"; }
 
+# install_conda DIR PACKAGE=VERSION...: installs them there, unless that has been done.
+install_conda() {
+  [ "$(cat "$1/complete" 2>/dev/null)" != "${*:2}" ] || return 0
+  command -v micromamba >/dev/null || fail "This part needs micromamba on PATH."
+  rm -rf "$1"
+  micromamba create --yes --quiet --prefix "$1" --override-channels --channel conda-forge "${@:2}"
+  echo "${*:2}" >"$1/complete"
+}
+
+# need_vulkan: the shader compiler, and lavapipe as the only graphics card. Debian 12's are too old for matrix units.
+need_vulkan() {
+  local dir=$TOOLS/vulkan
+  once vulkan install_conda "$dir" glslang=16.6.0 spirv-tools=2026.4 mesa-lavapipe=26.2.3 libvulkan-loader
+  VK_DRIVER_FILES=$dir/share/vulkan/icd.d/lvp_icd.$(uname -m).json
+  export PATH=$dir/bin:$PATH VK_DRIVER_FILES LD_LIBRARY_PATH=$dir/lib
+}
+
 need_staticcheck() { install_tool honnef.co/go/tools/cmd/staticcheck@v0.8.2; } # calls itself 2026.2.2
 
 need_node() {
@@ -102,7 +119,10 @@ need_compilers() {
 need_release() {
   need_compilers
   need systemd
-  DIST=$BUILT/dist once release deploy/check.sh package
+  ( # the caller does not get its libraries
+    need_vulkan
+    DIST=$BUILT/dist once release deploy/check.sh package
+  )
 }
 
 # releases: the versions that have been released, oldest first.

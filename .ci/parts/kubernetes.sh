@@ -4,23 +4,11 @@
 kubernetes=1.34.3
 deployed="$AGENT .ci/kubernetes deploy/helm deploy/image.sh deploy/release.sh cmd/sheaf/internal/operator"
 
-# need_conda PACKAGE=VERSION...: installs them once, and adds them to PATH.
-need_conda() {
-  local dir
-  dir=$CI_CACHE/conda-$(cksum <<<"$*" | cut -d ' ' -f 1)
-  if [ ! -e "$dir/complete" ]; then
-    command -v micromamba >/dev/null || fail "This part needs micromamba on PATH."
-    rm -rf "$dir"
-    micromamba create --yes --quiet --prefix "$dir" --override-channels --channel conda-forge "$@"
-    touch "$dir/complete"
-  fi
-  PATH=$dir/bin:$PATH
-}
-
 # set_up installs tools, and sets image and chart to the release's files.
 set_up() {
   need umoci jq ca-certificates binutils runc iproute2 openssl
-  need_conda kubernetes-{server,node,client}=$kubernetes kubernetes-helm=4.2.0 etcd=3.4.16 coredns=1.8.4
+  install_conda "$CI_CACHE/kubernetes-tools" kubernetes-{server,node,client}=$kubernetes kubernetes-helm=4.2.0 etcd=3.4.16 coredns=1.8.4
+  PATH=$CI_CACHE/kubernetes-tools/bin:$PATH
   need_sheaf
   need_release
   PATH=$BUILT:$PATH

@@ -31,7 +31,7 @@ boinc_import() {
 # The driver runs at the lowest priority and must answer in time, so nothing else may run beside it.
 check long limits --alone "$AGENT $(script_files gpu)" go:cmd/sheaf-gpu addons/desktop
 limits() {
-  need mesa-vulkan-drivers libvulkan1
+  need_vulkan
   step "a volunteer's graphics card"
   tests ./cmd/sheaf -run "$(scripts gpu)" -args -long
 }

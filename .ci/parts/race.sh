@@ -8,7 +8,7 @@ race() {
   local many='TestEveryFlipped|AtEveryStep|TestDamaged|TestIndexAgainstMap|TestBuildLineIndexRefuses|TestNodeThatLostAPartIsRefused|TestBackupIsWholeOrFoundOut'
   many="$many|TestStuckHostPinsNoChunk|TestSealedJobIsStillThere|TestJobsWithABoundEnd|TestKilledAtAnyMoment|TestBeginningsCount|TestNoMoreThanOneInterval"
   many="$many|TestOutcomes|TestNothingEscapes|TestNative|TestLimitOn|TestExtreme|StateOfATrail|StatesOfATrail|TestPieces|TestLarge|TestSeedDecides|TestEveryProgram"
-  many="$many|TestErrata|TestACorrectionMarks|TestProductsHave|TestDocumentedLimits|$(scripts backup check checkpoint compare dispute help image kernels large load log mistakes native members proof sandbox segment sim story)"
+  many="$many|TestErrata|TestACorrectionMarks|TestProductsHave|TestDocumentedLimits|$(scripts backup check checkpoint compare dispute gpu help image kernels large load log mistakes native members proof sandbox segment sim story)"
   many="$many|$(scripts bench commons finding peers power rescue restore_identity steer)"
   many="$many|TestTutorial|$(scripts array array_setup array_warnings models module python readme requests split)" # these compile large runtimes
   CGO_ENABLED=1 cached_tests -race -short -run . -skip "$many" "$@" # -run includes the slow tests
@@ -21,7 +21,7 @@ core='/sheaf/(client|coordinator|storage|internal/remote|publisher/referee)(/|$)
 # race_in GREP-ARGUMENT...: tests the packages whose paths grep selects.
 race_in() {
   need_compilers
-  need libc6-dev mesa-vulkan-drivers libvulkan1 vulkan-validationlayers dbus-daemon systemd binutils llvm-14 zsh fish
+  need libc6-dev dbus-daemon systemd binutils llvm-14 zsh fish
   # By default, each of the scripts' commands would sleep for a second, and a race in a background process would go unnoticed.
   export GORACE='atexit_sleep_ms=0 halt_on_error=1'
   GORACE+=" clear_shadow_mmap_threshold=$((32 << 20))" # mapping new shadow memory for every buffer is slower than clearing it

@@ -4,6 +4,7 @@
 check short embedded deploy/check-embedded.sh go:deploy/licenses internal/{licenses,matrix} examples lab/kernels addons/gpu publisher/{numeric,toolchain}
 embedded() {
   need_compilers
+  need_vulkan
   need_sheaf # or two checks would compile the same packages
   step "the examples, kernels and licenses in the program match their sources"
   deploy/check-embedded.sh
@@ -14,6 +15,7 @@ check long installing "$PYTHON $AGENT" deploy examples README.md .go-version go:
 installing() {
   step "a release for all systems; the README's sweep after each way to install"
   need_compilers
+  need_vulkan
   need systemd curl qemu-user-static gcc-aarch64-linux-gnu libc6-dev-arm64-cross
   DIST=$BUILT/full PLATFORMS="linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64" deploy/check.sh git go wheel tarball package demo
 
@@ -26,6 +28,7 @@ check long stale 'deploy/*.sh' go:deploy/licenses addons/site/tab/build.sh .go-v
 stale() {
   step "a release fails if an embedded file is stale"
   need_compilers
+  need_vulkan
   deploy/check.sh stale
 }
 

@@ -3,8 +3,7 @@
 
 need_tools() {
   need_compilers
-  need mesa-vulkan-drivers libvulkan1 vulkan-validationlayers # lavapipe plays the graphics card
-  need dbus-daemon                                            # whether somebody uses a machine is asked of a real message bus
+  need dbus-daemon # whether somebody uses a machine is asked of a real message bus
   need systemd binutils llvm-14 zsh fish
   need_sheaf # or two checks would compile the same packages
 }
@@ -20,6 +19,7 @@ quick() {
 check short slow --always .
 slow() {
   need_tools
+  need_vulkan
   step "the slow tests, which that command skips"
   mapfile -t packages < <(git grep --untracked -l 'slow.Test(t)$' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' | sort -u)
   mapfile -t slow < <(git grep --untracked -l '^\[!slow\] skip' -- cmd/sheaf/testdata/script | xargs basename -s .txt)
