@@ -192,7 +192,8 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 		native = nil // whoever allows them
 	}
 	x := protocol.Exchange{Kept: r.states.left(), Want: uint16(want), Aside: r.aside(), Allow: rules.Allow, AllowAll: rules.AllowAll && len(rules.Except) == 0, Native: native, Facts: r.facts(rules)}
-	x.Meter, x.MatrixSpeed = task.ImageSupport, matrixSpeed()
+	x.Meter = task.ImageSupport
+	x.MatrixSpeed = matrixSpeed()
 	r.link.noLarge = !r.runsLarge(&rules, x.Facts.Memory)
 	if !r.link.noLarge {
 		x.Meter = wasm.FolderLargeMeter

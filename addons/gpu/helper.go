@@ -125,7 +125,7 @@ func (p *process) run(cmd *exec.Cmd, eager bool, stdin, stdout *os.File) error {
 	cmd.Stderr = &said
 	child.Prepare(cmd)
 	started, err := child.Start(cmd, child.Options{})
-	_, _ = stdin.Close(), stdout.Close() // the helper has its own
+	_ = errors.Join(stdin.Close(), stdout.Close()) // the helper has its own
 	if err != nil {
 		return fmt.Errorf("starting %s, which on Linux needs the GNU C library: %w", cmd.Path, err)
 	}

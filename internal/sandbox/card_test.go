@@ -29,7 +29,8 @@ func weights(size int) []byte {
 // cardRequest runs testdata/card.c, which begins twice, and computes two products each time.
 func cardRequest(t *testing.T, in sandbox.InputFile) sandbox.Request {
 	q := request(t, "/in/model", "2", "1")
-	q.Module, q.Meter = module(t, "card"), wasm.TensorMeter
+	q.Module = module(t, "card")
+	q.Meter = wasm.TensorMeter
 	q.Limits.Tensors = 16 << 20
 	q.Inputs = []sandbox.InputFile{in}
 	return q

@@ -129,7 +129,8 @@ func (s *session) serveModule(confine func() (child.Isolation, error), prepare p
 	if s.shared, err = mapShared(); err != nil {
 		return err
 	}
-	if s.kernels, err = matrix.Named(os.Getenv(KernelsVariable)); err != nil {
+	s.kernels, err = matrix.Named(os.Getenv(KernelsVariable))
+	if err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrEngine, KernelsVariable, err)
 	}
 	s.multiply = matrix.NewProcessor(s.kernels).Multiply
