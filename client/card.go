@@ -1,7 +1,6 @@
 package client
 
 import (
-	"math"
 	"runtime"
 	"time"
 
@@ -24,23 +23,12 @@ func (r *run) lendCard(now time.Time, rules plan.Rules, m plan.Machine) {
 	if c := rules.When.Card; c.Always {
 		mode = offload.Always
 	} else if c.Allowed {
-		mode = offload.Faster
+		mode = offload.Hardware
 	}
 	if r.cfg.Card != nil {
-		r.cfg.Card.Allow(mode, rests.Code == "")
+		r.cfg.Card.Allow(mode, rests.Code == "", rules.Memory)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.status.Card.Rests = rests
-}
-
-// cardSpeed is that of the card that tasks may use now, in 10⁹ operations of int8 a second; 0: there is none.
-func (a *Agent) cardSpeed() uint32 {
-	a.mu.Lock()
-	rests := a.status.Card.Rests
-	a.mu.Unlock()
-	if rests.Code != "" || a.cfg.Card == nil {
-		return 0
-	}
-	return uint32(math.Ceil(a.cfg.Card.Status().Speed))
 }

@@ -3,188 +3,196 @@ package gpu
 import (
 	"cmp"
 	"context"
-	cryptorand "crypto/rand"
+	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"os"
+	"slices"
+	"time"
 
-	"github.com/sheafgrid/sheaf/internal/matrix"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
+	"github.com/sheafgrid/sheaf/internal/tensor"
 )
 
-// Loan is one task's use of a card: its shared memory, and its helper, which starts at the first block. It is a Link.
-// One goroutine may use it.
-//
-// A task that is paused asks for nothing, so its helper sleeps after the block at hand.
-type Loan struct {
-	Memory *os.File // for MapMemory
+const (
+	// queueTime is how long a task waits for others to leave the card, before it uses the CPU.
+	queueTime = 30 * time.Minute
+	// graceTime is how long the list of a cancelled task may go on. Then the helper is killed, and other tasks begin again.
+	graceTime = time.Second
+	// operationsPerUnit is what a unit of work may cost a card. That of a large product costs 32, but other operations
+	// use a card far less well, and the desktop uses it too.
+	operationsPerUnit = 32 * 200
+)
 
-	lender *Lender
-	ctx    context.Context
-	last   Block // that was computed; the zero value: none, or it was refuted
-
-	grant    grant         // under which the helper was started
-	helper   *process      // nil: none runs
-	ready    chan struct{} // closed when it has tested the card; then the rest may be read
-	refusals Refusals
-	failure  error
+// loan implements offload.Loan.
+type loan struct {
+	*server
+	lender  *Lender
+	number  uint32
+	share   int64 // of the server's room
+	files   []offload.File
+	checker *tensor.Checker
 }
 
-// Borrow begins a loan that lasts until ctx ends or Close is called. It returns nil in the mode Off.
-func (l *Lender) Borrow(ctx context.Context) (*Loan, error) {
-	l.mu.Lock()
-	mode := l.mode
-	l.mu.Unlock()
-	if mode == offload.Off {
+// Borrow implements offload.Card. Tasks share the card only as far as their limits fit into it together. A larger task
+// gets it alone, because its weights may take less room than they count for.
+func (l *Lender) Borrow(ctx context.Context, t offload.Task) (offload.Loan, error) {
+	begin, _ := json.Marshal(t) // numbers and digests cannot fail
+	s := l.serving()
+	if s == nil {
 		return nil, nil
 	}
-	memory, err := newMemory()
-	if err != nil {
+	if !s.await(ctx) {
+		return nil, cmp.Or(ctx.Err(), s.lost())
+	}
+	queued, cancel := context.WithTimeout(ctx, queueTime)
+	defer cancel()
+	defer context.AfterFunc(s.ctx, cancel)()
+	n := &loan{server: s, lender: l, number: s.tasks.Add(1), share: int64(min(t.Room, s.info.Memory)), files: t.Files, checker: t.NewChecker()}
+	if s.room.Acquire(queued, n.share) != nil {
+		return nil, cmp.Or(ctx.Err(), s.lost())
+	}
+	if _, err := n.call(ctx, &call{Message: Message{Kind: Begin, Payload: begin}}); err != nil {
+		n.leave()
 		return nil, err
 	}
-	return &Loan{Memory: memory, lender: l, ctx: ctx}, nil
+	return n, nil
 }
 
-// Close ends the helper.
-func (l *Loan) Close() {
-	l.endHelper()
-	_ = l.Memory.Close() // nothing of it lasts
+func (n *loan) leave() {
+	n.room.Release(n.share)
+	n.idle.Reset(idleTime)
 }
 
-func (l *Loan) endHelper() {
-	if l.helper != nil {
-		l.helper.end()
-		<-l.ready
-		l.helper = nil
-	}
-}
-
-// Offer is what the card takes now.
-func (l *Loan) Offer() Offer {
-	g, ok := l.lender.grant(l.ctx)
-	if !ok {
-		return Offer{}
-	}
-	return g.card.offer(g.always)
-}
-
-// Compute reports whether the card computed a block. Unless the mode is Always, it does not wait for a helper to start.
-func (l *Loan) Compute(b Block) bool {
-	g, ok := l.lender.grant(l.ctx)
-	if !ok {
-		return false
-	}
-	if r := g.card.offer(g.always)[b.Type]; r.From == 0 || int(max(b.M, b.N, b.K)) > r.Side {
-		return false
-	}
-	ready, err := l.start(g)
-	switch {
-	case ready && l.refusals[b.Type] != "":
-		err = fmt.Errorf("%s: %s", b.Type, l.refusals[b.Type])
-	case ready:
-		err = l.helper.compute(b)
-	case err == nil:
-		return false
-	}
+// Run implements offload.Loan.
+func (n *loan) Run(ctx context.Context, encoded []byte) ([]byte, time.Duration, error) {
+	list, cost, err := offload.CheckList(n.checker, encoded)
 	if err != nil {
-		if l.ctx.Err() == nil && g.period.Err() == nil { // else it was killed from here
-			l.lender.drop(g.card, err)
-		}
-		return false
+		return nil, 0, err
 	}
-	l.last = b
-	l.lender.count(products(b))
-	return true
+	c, products := &call{Message: Message{Kind: Run, Payload: encoded}, Cost: cost}, uint64(0)
+	for _, op := range list.Ops {
+		if op.Code == tensor.Product {
+			products++
+		} else if op.Code == tensor.Load {
+			c.unread += uint64(op.Shape().Stored())
+		}
+	}
+	reply, err := n.call(ctx, c)
+	if err != nil {
+		return nil, 0, err
+	}
+	n.lender.mu.Lock()
+	defer n.lender.mu.Unlock()
+	n.lender.status.Products += products
+	n.lender.status.UsedAt = time.Now()
+	return reply, c.took, nil
 }
 
-func products(b Block) int {
-	if b.Last {
-		return 1
-	}
-	return 0
-}
-
-// start sees to it that a helper runs under a grant, and reports whether it has tested the card.
-func (l *Loan) start(g grant) (ready bool, err error) {
-	if l.helper == nil || l.grant != g {
-		l.endHelper()
-		helper, err := l.lender.helper.start(g.period, g.card.ID, l.Memory)
-		if err != nil {
-			return false, err
-		}
-		l.grant, l.helper, l.ready = g, helper, make(chan struct{})
-		context.AfterFunc(l.ctx, helper.kill)
-		go func() {
-			defer close(l.ready)
-			l.failure = helper.read(&l.refusals)
-			for t, text := range l.refusals {
-				l.refusals[t] = clean(text)
-			}
-		}()
-	}
-	if g.always {
-		<-l.ready
-	}
+// End implements offload.Loan. It goes on in the background if ctx ends.
+func (n *loan) End(ctx context.Context) error {
+	result := make(chan error, 1)
+	go func() {
+		_, err := n.call(n.ctx, &call{Message: Message{Kind: End}})
+		n.leave()
+		result <- err
+	}()
 	select {
-	case <-l.ready:
-		return l.failure == nil, l.failure
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// call is a request, with what the helper may do for it.
+type call struct {
+	Message
+	tensor.Cost
+	unread uint64 // bytes that it may still ask for
+
+	took    time.Duration // so far
+	failure error         // of a file
+}
+
+// call waits for the task's turn, and returns the reply to a request.
+func (n *loan) call(ctx context.Context, c *call) ([]byte, error) {
+	select {
+	case n.turn <- struct{}{}:
+		defer func() { <-n.turn }()
+	case <-n.ctx.Done():
+		return nil, offload.ErrLost
+	case <-ctx.Done():
+		return nil, cmp.Or(n.lost(), ctx.Err())
+	}
+	running, finished := context.WithCancel(n.ctx)
+	defer finished()
+	defer context.AfterFunc(ctx, func() {
+		if pace.Sleep(running, graceTime) {
+			n.stop(nil)
+		}
+	})()
+
+	switch answer, err := n.converse(ctx, c); {
+	case err != nil:
+		n.refuse(err) // unless it has been stopped for another reason
+	case c.failure != nil:
+		return nil, c.failure
+	case answer.Kind == Full:
+		n.full.Do(n.lender.tellFull)
+		return nil, offload.ErrFull
+	case answer.Kind == Done && len(answer.Payload) == c.Reply:
+		return slices.Clone(answer.Payload), nil
 	default:
-		return false, nil
+		n.refuse(fmt.Errorf("an answer of kind %d with %d bytes", answer.Kind, len(answer.Payload)))
+	}
+	return nil, offload.ErrLost
+}
+
+func (l *Lender) tellFull() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.tell(offload.ErrFull)
+}
+
+// converse sends a request, gives the helper the bytes that it asks for, and returns its answer.
+func (n *loan) converse(ctx context.Context, c *call) (Message, error) {
+	patience := n.lender.helper.Patience + time.Duration(min(float64(c.Work)*operationsPerUnit/n.info.Speed, float64(24*time.Hour)))
+	c.Task = n.number
+	var content []byte
+	for next := c.Message; ; {
+		began := time.Now()
+		answer, err := n.exchange(next, patience)
+		c.took += time.Since(began)
+		if err != nil || answer.Kind != Read {
+			return answer, err
+		}
+		r, err := c.allow(answer.Payload, n.files)
+		if err != nil {
+			return answer, err
+		}
+		content = slices.Grow(content[:0], int(r.Size))[:r.Size]
+		next = Message{Kind: Bytes, Payload: content}
+		if read, err := n.files[r.File].Content.ReadAt(content, int64(r.Offset)); read < len(content) || ctx.Err() != nil {
+			c.failure = cmp.Or(ctx.Err(), err)
+			c.unread = 0
+			next.Payload = nil
+		}
 	}
 }
 
-// ErrWrong is wrapped where a card's result failed its check.
-var ErrWrong = errors.New("it computed a matrix product incorrectly")
-
-// Refute drops the card, because the block that it computed last is wrong.
-func (l *Loan) Refute() {
-	if l.last == (Block{}) {
-		return
+// allow decodes a Range, which must lie in one of the task's files. All ranges together must be no more than the list loads.
+func (c *call) allow(payload []byte, files []offload.File) (r Range, err error) {
+	if _, err := binary.Decode(payload, binary.LittleEndian, &r); err != nil {
+		return r, err
 	}
-	l.lender.count(-products(l.last))
-	l.lender.drop(l.grant.card, fmt.Errorf("%w (%s)", ErrWrong, l.last))
-	l.last = Block{}
-}
-
-// Session multiplies on a card from this process. Where the card fails, the processor computes, and the Lender's Status
-// says why.
-type Session struct {
-	*Multiplier
-	loan *Loan
-}
-
-// Open starts a helper for a card that is lent always, and waits until it has tested the card.
-func (l *Lender) Open(ctx context.Context) (*Session, error) {
-	g, ok := l.grant(ctx)
-	if !ok {
-		return nil, cmp.Or(l.Status().Err, ErrNoCard)
+	if r.Size == 0 || r.Size > min(c.unread, tensor.MaxData) || r.File >= uint64(len(files)) {
+		return r, errors.New("a request for bytes that the list does not load")
 	}
-	loan, err := l.Borrow(ctx)
-	if loan == nil {
-		return nil, cmp.Or(err, ErrNoCard)
+	if size := uint64(files[r.File].Size); r.Size > size || r.Offset > size-r.Size {
+		return r, errors.New("a request for bytes outside of a file")
 	}
-	var memory []byte
-	if _, err = loan.start(g); err == nil {
-		memory, err = MapMemory(loan.Memory)
-	}
-	if err != nil {
-		loan.Close()
-		return nil, err
-	}
-	processor := matrix.NewProcessor(matrix.Supported()[0])
-	return &Session{NewMultiplier(loan, memory, processor.Multiply, unguessable()), loan}, nil
-}
-
-// Close ends the helper. The session must not be used again.
-func (s *Session) Close() {
-	s.loan.Close()
-	unmapMemory(s.memory)
-}
-
-// unguessable is the randomness that checks need.
-func unguessable() *rand.Rand {
-	var seed [32]byte
-	_, _ = cryptorand.Read(seed[:]) // it never fails; where the system has no entropy, the program ends
-	return rand.New(rand.NewChaCha8(seed))
+	c.unread -= r.Size
+	return r, nil
 }

@@ -101,7 +101,7 @@ func (c *BuildCommand) showModule(a *app, r *trial.Build) {
 		a.Item("vectors", "not used")
 	}
 	if wasm.MeterUnder(wasm.W1, r.Meter) == wasm.MatrixMeter { // later meters allow products whether or not a program has any
-		a.Item("matrices", "multiplied on the volunteer's CPU or GPU, at native speed")
+		a.Item("matrices", "multiplied on the volunteer's CPU, at native speed")
 	}
 	a.Item("saved", "%s", savedTexts[r.Saved])
 	a.Item("digest", "%s", r.Program)

@@ -1,4 +1,4 @@
-// Package gputest gives tests graphics cards: the real helper on lavapipe, and helpers that go wrong.
+// Package gputest gives tests graphics cards that the CPU plays, and that go wrong in chosen ways.
 //
 // It starts no goroutine, and the product never imports it.
 package gputest
@@ -6,82 +6,54 @@ package gputest
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/sheafgrid/sheaf/addons/gpu"
 	"github.com/sheafgrid/sheaf/addons/gpu/driver"
 	"github.com/sheafgrid/sheaf/internal/matrix"
-	"github.com/sheafgrid/sheaf/lab/sources"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
+	"github.com/sheafgrid/sheaf/internal/tensor"
+	"github.com/sheafgrid/sheaf/lab/slow"
 )
 
-// Lavapipe has Vulkan show Mesa's card in software alone, or skips the test.
-func Lavapipe(t testing.TB) {
-	t.Helper()
-	if LavapipeFile() == "" {
-		t.Skip("lavapipe is not installed (Debian: mesa-vulkan-drivers)")
-	}
-	t.Setenv("VK_ICD_FILENAMES", LavapipeFile())
-}
-
-// LavapipeFile describes that driver to Vulkan; "": it is not installed.
-func LavapipeFile() string {
-	found, _ := filepath.Glob("/usr/share/vulkan/icd.d/lvp_icd*.json") // the pattern is well formed
-	if len(found) == 0 {
-		return ""
-	}
-	return found[0]
-}
-
-// Build builds sheaf-gpu.
-func Build(t testing.TB) gpu.Helper {
-	t.Helper()
-	const source = "github.com/sheafgrid/sheaf/cmd/sheaf-gpu"
-	sources.Track(t, source)
-	program := filepath.Join(t.TempDir(), "sheaf-gpu")
-	cmd := exec.Command("go", "build", "-o", program, source)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("building sheaf-gpu: %v: %s", err, out)
-	}
-	// Lavapipe compiles and computes on the CPU, so a busy machine slows it down far more than a real card.
-	return gpu.Helper{Command: []string{program}, Eager: true, Patience: 10 * time.Minute}
-}
-
-// Fault is what a played card does from its second large block on. The self-test has none that is large.
+// Fault is what a played card does once a task has sent it a list.
 type Fault string
 
 // The faults.
 const (
 	None    Fault = "none"
-	Lies    Fault = "lies" // the highest bit is wrong in each sum of the first row
+	Broken  Fault = "broken" // it lies from the start
+	Lies    Fault = "lies"   // a bit of each reply is wrong
 	Hangs   Fault = "hangs"
 	Dies    Fault = "dies"
 	Fails   Fault = "fails"   // it says why, and ends
-	Babbles Fault = "babbles" // it answers before it has computed
+	Babbles Fault = "babbles" // it prints text instead of a message
+	Pries   Fault = "pries"   // it asks for a byte behind a task's first file
+	Full    Fault = "full"
 )
 
-// Large is the fewest terms of a large block.
-const Large = 4 * gpu.Depth
+// Memory is how many bytes a played card has.
+const Memory = 1 << 30
 
 const playArgument = "gpu-played"
 
-// Played is a helper whose card the processor plays. It is the test's own binary, whose TestMain must call Play.
+// Played is a helper with such a card. It is the test's own binary, whose TestMain must call Play.
 func Played(f Fault) gpu.Helper {
-	h := gpu.Helper{Command: []string{os.Args[0], playArgument, string(f)}, Eager: true}
-	if f == Hangs {
-		h.Patience = 5 * time.Second // it must also be enough to start on a busy machine
-	}
-	return h
+	return gpu.Helper{Command: []string{os.Args[0], playArgument, string(f)}, Eager: true, Patience: slow.Patience}
 }
 
-// PlayedCard is that card, with blocks of 128 rows, without examining it.
-func PlayedCard() gpu.Card {
-	a := gpu.Ability{Side: 2 * gpu.Tile, Speed: 1000}
-	return gpu.Card{ID: "vulkan:0", Name: "Played", Driver: "Go", Types: [...]gpu.Ability{a, a, a}}
+// Open returns a lender of a helper's card, which is closed with the test.
+func Open(t testing.TB, h gpu.Helper) *gpu.Lender {
+	t.Helper()
+	l, err := h.Open(t.Context(), offload.Always, 0, func(error) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(l.Close)
+	return l
 }
 
 // Play is the helper and ends the process, if it was started as one.
@@ -89,49 +61,63 @@ func Play() {
 	if len(os.Args) < 3 || os.Args[1] != playArgument {
 		return
 	}
-	card := &played{fault: Fault(os.Args[2]), processor: matrix.NewProcessor(matrix.Supported()[0])}
-	if err := driver.Run(map[string]driver.API{"vulkan": card}, os.Args[3:], os.Stdin, os.Stdout); err != nil {
+	if err := driver.Run(Fault(os.Args[2]).Card, os.Args[3:], os.Stdin, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, gpu.ErrorPrefix+err.Error())
 		os.Exit(1)
 	}
 	os.Exit(0)
 }
 
-type played struct {
-	fault     Fault
-	processor *matrix.Processor
-	large     int // blocks so far
+var errFull = errors.New("the played card is full")
+
+// Card opens a card with the fault, for driver.Run. The name of its driver is the process's ID.
+func (f Fault) Card(gpu.Options) (driver.Card, error) {
+	info := offload.Info{Name: "Played", Driver: fmt.Sprint(os.Getpid()), Variant: "Go", Memory: Memory, Speed: 1000}
+	worn := f == Broken
+	return driver.Card{Info: info, Full: errFull, Begin: func(t offload.Task) driver.Device {
+		d := device{fault: None, files: t.Files}
+		guest := len(t.Files) == 0 || t.Files[0].Size > 0 // the self-test gives no size
+		worn = worn || guest
+		if guest || worn && (f == Lies || f == Broken) {
+			d.fault = f
+		}
+		var files []io.ReaderAt
+		for _, file := range t.Files {
+			files = append(files, file.Content)
+		}
+		d.cpu = tensor.NewCPU(matrix.Supported()[0], files)
+		return d
+	}}, nil
 }
 
-func (c *played) Cards() ([]gpu.Card, error)      { return []gpu.Card{PlayedCard()}, nil }
-func (c *played) Open(int) (driver.Device, error) { return c, nil }
-func (c *played) Prepare(matrix.Type) error       { return nil }
+type device struct {
+	cpu   *tensor.CPU
+	fault Fault
+	files []offload.File
+}
 
-func (c *played) Multiply(p matrix.Product) error {
-	if p.K >= Large {
-		c.large++
-	}
-	fault := c.fault
-	if c.large < 2 {
-		fault = None
-	}
-	switch fault {
+func (device) Close() {}
+
+func (d device) Run(l tensor.List, reply []byte) error {
+	switch d.fault {
+	case Babbles:
+		fmt.Println("all is well with this card")
+		time.Sleep(time.Hour)
 	case Hangs:
 		time.Sleep(time.Hour)
 	case Dies:
 		os.Exit(3)
 	case Fails:
 		return errors.New("the card fell off the bus")
-	case Babbles:
-		fmt.Print("all is well")
-		time.Sleep(time.Hour)
+	case Pries:
+		_, err := d.files[0].Content.ReadAt(make([]byte, 1), d.files[0].Size)
+		return err
+	case Full:
+		return errFull
 	}
-	if p.Type == matrix.Int8 {
-		clear(p.C.Bytes)
+	err := d.cpu.Run(l, reply)
+	if d.fault != None && len(reply) > 0 {
+		reply[0] ^= 1
 	}
-	c.processor.Multiply(p)
-	for j, size := 0, p.Type.SumSize(); fault == Lies && j < p.N; j++ {
-		p.C.Bytes[j*size+size-1] ^= 0x80
-	}
-	return nil
+	return err
 }
