@@ -45,7 +45,7 @@ check long same_results "$tab $SANDBOX"
 same_results() {
   need_tab
   step "programs give the same results in a browser"
-  in_browser='TestOutcomes|TestEveryProgram|TestTraps|TestWhatAProgram|TestAProgramThatCanBeSaved|TestPieces$|TestNothingEscapes|TestExtreme|TestCallsCount|TestProductsHave'
+  in_browser='TestOutcomes|TestEveryProgram|TestTraps|TestWhatAProgram|TestAProgramThatCanBeSaved|TestPieces$|TestNothingEscapes|TestExtreme|TestCallsCount|TestProductsHave|TestTensorsPass'
   tests ./internal/sandbox -run "$in_browser" -args -long -browser chromium
 }
 

@@ -21,13 +21,13 @@ vet() {
   done
 }
 
-check long products test:internal/matrix internal/matrix/browser "$SANDBOX"
+check long products test:internal/matrix test:internal/tensor test:internal/tensor/sample internal/matrix/browser "$SANDBOX"
 products() {
   need_node
-  step "matrix products give the same results in every way"
+  step "matrix products and tensors give the same results in every way"
   need qemu-user-static
-  GOARCH=arm64 go vet ./internal/matrix
-  GOARCH=arm64 tests -exec qemu-aarch64-static ./internal/matrix
+  GOARCH=arm64 go vet ./internal/matrix ./internal/tensor
+  GOARCH=arm64 tests -exec qemu-aarch64-static ./internal/matrix ./internal/tensor/...
   tests -run TestProductsHave ./internal/sandbox -args -arm64 -long -products 100000
 }
 

@@ -29,7 +29,10 @@ func Bind(name, prefix string, functions any) error {
 		if err != nil {
 			return fmt.Errorf("%s is too old; install a newer driver: %w", name, err)
 		}
-		purego.RegisterFunc(value.Addr().Interface(), address)
+		BindAddress(value.Addr().Interface(), address)
 	}
 	return nil
 }
+
+// BindAddress sets the variable that function points to, so that it calls the C function at an address.
+func BindAddress(function any, address uintptr) { purego.RegisterFunc(function, address) }

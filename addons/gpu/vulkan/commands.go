@@ -158,7 +158,11 @@ func (c *Card) barrier(commands handle, further uint32) {
 }
 
 func (c *Card) wait(fences []handle) error {
-	return c.vk.WaitForFences(c.device, uint32(len(fences)), &fences[0], 1, uint64(patience)).to("finish its work")
+	limit := patience
+	if c.Software {
+		limit *= 15 // lavapipe compiles a shader when it first runs it
+	}
+	return c.vk.WaitForFences(c.device, uint32(len(fences)), &fences[0], 1, uint64(limit)).to("finish its work")
 }
 
 // drain waits until all commands have run. The staged data is then no longer needed.

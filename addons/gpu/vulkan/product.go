@@ -121,8 +121,10 @@ func (c *Card) multiply(out place, stride int, a, b levels, rows, columns int) {
 // Tune chooses the card's fastest variants. It returns their speed in 10⁹ multiplications and additions a second.
 func (c *Card) Tune() (speed float64, err error) {
 	side, rows := 4096, 1024
+	tiles := c.tiles()
 	if c.Software {
 		side, rows = 256, 128
+		tiles = tiles[:1] // compiling the others takes minutes
 	}
 	const copies = 6 // of the weights, which a model would not find in the card's cache either
 	shape := tensor.Shape{Kind: tensor.Levels, Rows: copies * side, Width: side}
@@ -146,7 +148,7 @@ func (c *Card) Tune() (speed float64, err error) {
 
 	var chosen products
 	forMany, forFew := time.Hour, time.Hour
-	for _, t := range c.tiles() {
+	for _, t := range tiles {
 		took := measure(products{many: t}, rows, 2)
 		if took < forMany {
 			chosen.many = t

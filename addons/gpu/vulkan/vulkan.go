@@ -17,8 +17,6 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/ebitengine/purego"
-
 	"github.com/sheafgrid/sheaf/addons/gpu/library"
 )
 
@@ -119,7 +117,7 @@ func (a *Adapter) matrixUnit(instance handle) (unit [3]uint32) {
 		return unit
 	}
 	var list func(device handle, count *uint32, shapes *cooperativeMatrixProperties) result
-	purego.RegisterFunc(&list, address)
+	library.BindAddress(&list, address)
 	shapes := slices.Repeat([]cooperativeMatrixProperties{{header: header{kind: isCooperativeMatrixProperties}}}, 256)
 	count = uint32(len(shapes))
 	list(a.physical, &count, &shapes[0]) // after an error, no shape fits
