@@ -91,6 +91,8 @@ func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) erro
 	switch limit := &p.Spec.Limits.Memory; {
 	case err != nil:
 		return err
+	case loaded.Lost && loaded.Memory == 0 && p.Spec.Limits.Tensors == 0 && p.Spec.InputBytes() > maxTaskInputs:
+		return pl.Fail("models", "%s has over 2 GiB, and Sheaf cannot try it for this job; set limits.tensors, work and wall as in a job that uses it alone", clip(pl.Models[0]))
 	case loaded.Lost && loaded.Memory == 0: // the trial did not run, which says nothing about the model
 		return nil
 	case strings.HasPrefix(said, noGoodRequest):

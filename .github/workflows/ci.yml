@@ -57,7 +57,6 @@ jobs:
         with:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
-        if: startsWith(matrix.part, 'kubernetes')
       - env:
           PART: ${{ matrix.part }}
         run: |

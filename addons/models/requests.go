@@ -24,7 +24,7 @@ import (
 	"github.com/sheafgrid/sheaf/task/indexing"
 )
 
-// smallModel is the most bytes of a model that runs whatever its architecture, and on most volunteers' machines.
+// smallModel is the most bytes of a model that runs whatever its architecture.
 const smallModel = 2<<30 - indexing.MaxLineRange
 
 // GGUF returns the model for a file of requests. name is a file, relative to dir, or else a Ref to a repository.

@@ -22,20 +22,24 @@ type Run struct {
 	Cells       Span // that any of them sees
 }
 
-// Runs divides the rows of an Attend into runs of at most so many.
+// Runs divides the rows of an Attend into runs of at most so many. A row's run has at most twice as many blocks as its span.
 func Runs(spans []Span, most int) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
-		run := Run{Cells: spans[0]}
+		run, fewest := Run{Cells: spans[0]}, math.MaxInt
 		for r, s := range spans {
-			leader := spans[run.First]
-			if int(run.Rows) == most || s.First >= leader.End || s.End <= leader.First {
+			joined := Span{min(run.Cells.First, s.First), max(run.Cells.End, s.End)}
+			apart := s.First >= run.Cells.End || s.End <= run.Cells.First
+			fewest = min(fewest, s.Blocks())
+			if int(run.Rows) == most || apart || joined.Blocks() > 2*fewest {
 				if !yield(run) {
 					return
 				}
-				run = Run{First: uint32(r), Cells: s}
+				run = Run{First: uint32(r)}
+				joined = s
+				fewest = s.Blocks()
 			}
 			run.Rows++
-			run.Cells = Span{min(run.Cells.First, s.First), max(run.Cells.End, s.End)}
+			run.Cells = joined
 		}
 		yield(run)
 	}

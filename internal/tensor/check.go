@@ -170,7 +170,8 @@ func (o operands) dataFits(l List) bool {
 	case Store:
 		return has(1) && rising(l.Indexes(o.Op)) && int(l.Indexes(o.Op)[o.rows-1]) < o.out.Rows
 	case Attend:
-		outside := func(s Span) bool { return s.First >= s.End || int(s.End) > o.b.Rows || s.End-s.First > MaxSpan }
+		longest := min(MaxSpan, MaxScores/o.a.Width)
+		outside := func(s Span) bool { return s.First >= s.End || int(s.End) > o.b.Rows || int(s.End-s.First) > longest }
 		return has(2) && !slices.ContainsFunc(l.Spans(o.Op), outside)
 	case Choose:
 		return has(RuleWords)

@@ -13,7 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/tensor/sample"
 )
 
-var small = sample.Sample{Seed: 1, Rows: 3, Vocabulary: 9, Head: 32, Heads: 1, Sharing: 2, Format: tensor.Q80}
+var small = sample.Sample{Seed: 1, Rows: 3, Vocabulary: 9, Hidden: 256, Head: 32, Heads: 1, Sharing: 2, Format: tensor.Q80}
 
 func TestInvalidListsAreRefused(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -55,9 +55,17 @@ func TestInvalidListsAreRefused(t *testing.T) {
 	}
 }
 
+func TestARunIsNeverMuchLongerThanOneOfItsSpans(t *testing.T) {
+	spans := []tensor.Span{{End: 1 << 17}, {First: 5, End: 6}, {End: 6}, {End: 70}, {End: 200}, {First: 256, End: 257}, {First: 256, End: 258}}
+	want := []tensor.Run{{Rows: 1, Cells: spans[0]}, {First: 1, Rows: 3, Cells: spans[3]}, {First: 4, Rows: 1, Cells: spans[4]}, {First: 5, Rows: 2, Cells: spans[6]}}
+	if got := slices.Collect(tensor.Runs(spans, 64)); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 // These figures are part of the meter's version.
 func TestMemoryAndWorkNeverChange(t *testing.T) {
-	const room, work = 42352, 122733
+	const room, work = 50604, 169257
 	b := small.Build()
 	files := []int64{int64(len(b.File))}
 	if cost, err := tensor.NewChecker(room, files).Check(b.List); err != nil || cost.Work != work {
@@ -70,7 +78,7 @@ func TestMemoryAndWorkNeverChange(t *testing.T) {
 
 // Whatever the Checker accepts must run, and give the same bits with all kernels. The plain ones check their bounds.
 func FuzzList(f *testing.F) {
-	for _, s := range []sample.Sample{small, {Seed: 2, Rows: 1, Vocabulary: 5, Head: 128, Heads: 1, Sharing: 2, Format: tensor.Q6K, Wild: true}} {
+	for _, s := range []sample.Sample{small, {Seed: 2, Rows: 1, Vocabulary: 5, Hidden: 256, Head: 128, Heads: 1, Sharing: 2, Format: tensor.Q6K, Wild: true}} {
 		b := s.Build()
 		ops, data := b.Bytes()
 		f.Add(ops, data, b.File)

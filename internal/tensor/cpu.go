@@ -81,8 +81,7 @@ func newTensor(s Shape) *tensor {
 	case Table:
 		return &tensor{Shape: s, stored: make([]byte, s.Stored())}
 	}
-	rows := wholeParts(s.Rows)
-	return &tensor{Shape: s, levels: make([]int8, rows*s.Width), steps: make([]float32, rows)}
+	return &tensor{Shape: s, levels: make([]int8, s.heldRows()*s.Width), steps: make([]float32, s.heldRows())}
 }
 
 func (t *tensor) rows(first, n int) []float32 { return t.floats[first*t.Width:][:n*t.Width] }

@@ -200,7 +200,7 @@ func TestChoose(t *testing.T) {
 func TestAllKernelsGiveTheSameBitsAndOnlyOrdinaryFloats(t *testing.T) {
 	for i, format := range []tensor.Format{tensor.F32, tensor.F16, tensor.Q40, tensor.Q50, tensor.Q80, tensor.Q4K, tensor.Q5K, tensor.Q6K} {
 		for _, wild := range []bool{false, true} {
-			s := sample.Sample{Seed: uint64(i), Rows: 13, Vocabulary: 150, Head: 32 << (i % 4), Heads: 4 >> (i % 4 / 2), Sharing: 2, Format: format, Wild: wild}
+			s := sample.Sample{Seed: uint64(i), Rows: 13, Vocabulary: 150, Hidden: 256, Head: 32 << (i % 4), Heads: 4 >> (i % 4 / 2), Sharing: 2, Format: format, Wild: wild}
 			want, err := s.Reply(on(matrix.Supported()[0]))
 			if err != nil {
 				t.Fatalf("%+v: %v", s, err)

@@ -15,7 +15,8 @@ const (
 	MaxWidth   = 1 << 15 // values in a row, except for the logits that Product makes and Choose reads
 	MaxLogits  = 1 << 20
 	MaxHead    = 256
-	MaxSpan    = 1 << 17 // cells that one query attends to
+	MaxSpan    = 1 << 17 // cells that a row of queries attends to
+	MaxScores  = 1 << 28 // those cells times the row's width, which a card computes without a break
 	MaxRanks   = 32      // likeliest tokens that Choose reports
 )
 

@@ -51,7 +51,15 @@ func (s Shape) Bytes() uint64 {
 	case Table:
 		row = s.Format.RowBytes(s.Width)
 	}
-	return uint64(s.Rows)*uint64(row) + overhead
+	return uint64(s.heldRows())*uint64(row) + overhead
+}
+
+// heldRows includes those with which a CPU pads weights.
+func (s Shape) heldRows() int {
+	if s.Kind == Weights {
+		return wholeParts(s.Rows)
+	}
+	return s.Rows
 }
 
 // Stored returns the bytes that a valid shape takes in its file.

@@ -27,8 +27,8 @@ func extensions() sandbox.Extensions {
 	return sandbox.Extensions{Native: container.Runtime{}}
 }
 
-// ownMemory returns how many bytes of this machine's memory tasks may use, or 0 if that is unknown.
-func ownMemory() uint64 { return machine.ForTasks(0).Memory }
+// Memory returns how many bytes of this machine's memory tasks may use, or 0 if that is unknown.
+func Memory() uint64 { return machine.ForTasks(0).Memory }
 
 // OpenCard tests this machine's best graphics card, even an emulated one, and returns it for sandbox.Runner.Card. say is
 // told if tasks have to leave the card. The caller must close it.

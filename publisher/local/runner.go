@@ -31,7 +31,7 @@ func NewRunner(say func(format string, args ...any)) (r sandbox.Runner, err erro
 	}
 	r.Compiled = sync.OnceFunc(func() { say("compiled enough to start") })
 	r.CompiledUnit = unitProgress(say)
-	r.Admit = admitWithin(ownMemory())
+	r.Admit = admitWithin(Memory())
 	addNative(&r, say)
 	if cache := userdir.Cache(); cache != "" {
 		r.Code = sandbox.NewCodeCache(filepath.Join(cache, "code"), userdir.CodeCacheSize)

@@ -214,6 +214,9 @@ func (h *hearing) open(ctx context.Context) (err error) {
 	if size := protocol.Counted(j.spec).Inputs; size > j.maxForeignInputs() && h.scope.Job.IsZero() && !j.patient() {
 		return fmt.Errorf("its inputs have %s, too much for a standing referee", quantity.BytesText(size))
 	}
+	if size := j.spec.Limits.Tensors; size > local.Memory() && h.scope.Job.IsZero() && !j.patient() {
+		return fmt.Errorf("its tensors need %s, more than this machine's memory", quantity.BytesText(size))
+	}
 	if h.level >= j.spec.Levels() {
 		return fmt.Errorf("%w: job %s has no level %d", publisher.ErrAnswer, h.id, h.level)
 	}

@@ -4,6 +4,7 @@ package vulkan
 
 import (
 	"encoding/binary"
+	"iter"
 	"math"
 	"math/bits"
 	"slices"
@@ -117,7 +118,8 @@ func rowKernel(width int, code tensor.Code, format tensor.Format, rounds bool) k
 	return k
 }
 
-func rowTerms(rows, width int) uint64 { return 8 * termsPerByte * uint64(rows*width) }
+// rowTerms counts a short row like the longest that one work group could take instead.
+func rowTerms(rows, width int) uint64 { return 8 * termsPerByte * uint64(rows*max(width, 16*64)) }
 
 func divideUp(n, by int) int { return (n + by - 1) / by }
 
@@ -126,11 +128,9 @@ func (t *Task) computeRows(l tensor.List, op *tensor.Op) {
 	out, a, b := t.tensors[op.Out], t.tensors[op.A], t.tensors[op.B]
 	rows, width, format, aBytes, bStride := int(op.Rows), out.Width, tensor.F32, 4*a.Width, b.Width
 	to := levelsIn(out.buffer, out.Shape)
-	var indexes place
 	var linear, cubic float32
 	switch op.Code {
 	case tensor.Pick:
-		indexes = t.card.stageTable(l, table{op.Offset, rows})
 		if a.Kind == tensor.Table {
 			format = a.Format
 			aBytes = format.RowBytes(width)
@@ -144,10 +144,28 @@ func (t *Task) computeRows(l tensor.List, op *tensor.Op) {
 	case tensor.Activate:
 		linear, cubic = tensor.Activation(op.Mode)
 	}
-	t.card.dispatch(rowKernel(width, op.Code, format, out.Kind == tensor.Levels), [3]int{out.Width / width, rows, 1}, rowTerms(rows, out.Width),
-		[]place{to.values, to.steps, a.at(0), b.at(0), t.tensors[op.C].at(0), indexes},
-		uint32(width), uint32(aBytes), uint32(b.Width), uint32(bStride), op.First, op.Mode, uint32(tensor.Group(width)),
-		math.Float32bits(op.Number), math.Float32bits(tensor.PerValue(width)), math.Float32bits(linear), math.Float32bits(cubic))
+	k, heads := rowKernel(width, op.Code, format, out.Kind == tensor.Levels), out.Width/width
+	for first, count := range t.card.pieces(rows, rowTerms(heads, width)) {
+		var indexes place
+		if op.Code == tensor.Pick {
+			indexes = t.card.stageTable(l, table{op.Offset, rows})
+		}
+		t.card.dispatch(k, [3]int{heads, count, 1}, rowTerms(count*heads, width), []place{to.values, to.steps, a.at(0), b.at(0), t.tensors[op.C].at(0), indexes},
+			uint32(first), uint32(width), uint32(aBytes), uint32(tensor.Group(width)), uint32(b.Width), uint32(bStride), op.First, op.Mode,
+			math.Float32bits(op.Number), math.Float32bits(tensor.PerValue(width)), math.Float32bits(linear), math.Float32bits(cubic))
+	}
+}
+
+// pieces divides rows that take so many terms each into pieces that fit into a batch. It yields their starts and sizes.
+func (c *Card) pieces(rows int, terms uint64) iter.Seq2[int, int] {
+	return func(yield func(int, int) bool) {
+		atOnce := int(max(1, c.batchTerms/terms))
+		for first := 0; first < rows; first += atOnce {
+			if !yield(first, min(atOnce, rows-first)) {
+				return
+			}
+		}
+	}
 }
 
 // parts returns where a cache has its keys, values and steps.
@@ -158,9 +176,12 @@ func (r resident) parts() (keys, values, steps place) {
 func (t *Task) store(l tensor.List, op *tensor.Op) {
 	cache, rows := t.tensors[op.Out], int(op.Rows)
 	keys, values, steps := cache.parts()
-	t.card.dispatch(kernel{"store", [11]uint32{64, uint32(cache.Head)}}, [3]int{cache.Width / cache.Head, rows, 1}, rowTerms(rows, 4*cache.Width),
-		[]place{keys, values, steps, t.tensors[op.A].at(0), t.tensors[op.B].at(0), t.card.stageTable(l, table{op.Offset, rows})},
-		uint32(cache.Rows), uint32(tensor.Group(cache.Head)))
+	heads := cache.Width / cache.Head
+	for first, count := range t.card.pieces(rows, rowTerms(heads, cache.Head)) {
+		t.card.dispatch(kernel{"store", [11]uint32{64, uint32(cache.Head)}}, [3]int{heads, count, 1}, rowTerms(count*heads, cache.Head),
+			[]place{keys, values, steps, t.tensors[op.A].at(0), t.tensors[op.B].at(0), t.card.stageTable(l, table{op.Offset, rows})},
+			uint32(first), uint32(cache.Rows), uint32(tensor.Group(cache.Head)))
+	}
 }
 
 // A work group of attend.comp takes from minQueries to maxQueries.
@@ -200,9 +221,7 @@ func (t *Task) choose(l tensor.List, op *tensor.Op) {
 	c, out, logits, rows := t.card, t.tensors[op.Out], t.tensors[op.A], int(op.Rows)
 	const passes = 100 // over a row, at most
 	termsPerRow := passes * rowTerms(1, logits.Width) / 8
-	atOnce := int(max(1, c.batchTerms/termsPerRow))
-	for first := 0; first < rows; first += atOnce {
-		count := min(atOnce, rows-first)
+	for first, count := range c.pieces(rows, termsPerRow) {
 		c.dispatch(kernel{"choose", [11]uint32{512}}, [3]int{count, 1, 1}, termsPerRow*uint64(count),
 			[]place{out.at(0), logits.at(0), c.stageTable(l, table{op.Offset, tensor.RuleWords * rows})}, uint32(first), uint32(logits.Width), uint32(out.Width))
 	}

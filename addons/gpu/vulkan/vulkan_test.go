@@ -112,7 +112,7 @@ func TestEveryFormatAndShapeGivesTheBitsOfTheCPU(t *testing.T) {
 		for n := range *seeds {
 			seed := uint64(100*n + i)
 			b, shape := sample.NewBuilder(seed), fitting[(i+n)%len(fitting)]
-			s := sample.Sample{Seed: seed, Rows: 1 + b.Below(70), Vocabulary: 5 + b.Below(1500), Head: shape[0], Heads: shape[1], Sharing: shape[2], Format: format, Wild: n%2 == 1}
+			s := sample.Sample{Seed: seed, Rows: 1 + b.Below(70), Vocabulary: 5 + b.Below(1500), Hidden: []uint32{256, 4096, 14336, 32768}[(i+n)%4], Head: shape[0], Heads: shape[1], Sharing: shape[2], Format: format, Wild: n%2 == 1}
 			compare(t, s, on(c, uint64((i+n/2)%2)*math.MaxUint64))
 		}
 	}
@@ -127,7 +127,7 @@ func TestEveryVariantGivesTheBitsOfTheCPU(t *testing.T) {
 		t.Run(variant.String(), func(t *testing.T) {
 			for _, fill := range []int{0, 1000} {
 				c.products = products{variant, variant, fill}
-				compare(t, sample.Sample{Seed: 1, Rows: 131, Vocabulary: 270, Head: 32, Heads: 1, Sharing: 17, Format: tensor.Q80}, on(c, 0))
+				compare(t, sample.Sample{Seed: 1, Rows: 131, Vocabulary: 270, Hidden: 256, Head: 32, Heads: 1, Sharing: 17, Format: tensor.Q80}, on(c, 0))
 			}
 		})
 	}
@@ -137,7 +137,7 @@ func TestShortBatchesGiveTheSameBits(t *testing.T) {
 	c := card(t)
 	c.batchTerms = 1
 	for _, room := range []uint64{0, math.MaxUint64} {
-		compare(t, sample.Sample{Seed: 1, Rows: 40, Vocabulary: 1000, Head: 128, Heads: 2, Sharing: 1, Format: tensor.Q4K}, on(c, room))
+		compare(t, sample.Sample{Seed: 1, Rows: 40, Vocabulary: 1000, Hidden: 256, Head: 128, Heads: 2, Sharing: 1, Format: tensor.Q4K}, on(c, room))
 	}
 }
 
@@ -170,7 +170,7 @@ func (c *counted) ReadAt(b []byte, offset int64) (int, error) {
 }
 
 func TestWeightsStayForTheNextTaskOnlyIfTheyAreWhole(t *testing.T) {
-	c, s := card(t), sample.Sample{Seed: 1, Rows: 3, Vocabulary: 50, Head: 128, Heads: 2, Sharing: 1, Format: tensor.Q80}
+	c, s := card(t), sample.Sample{Seed: 1, Rows: 3, Vocabulary: 50, Hidden: 256, Head: 128, Heads: 2, Sharing: 1, Format: tensor.Q80}
 	file := &counted{ReaderAt: bytes.NewReader(s.Build().File), left: 1}
 	files := fresh(file)
 	run := func(l tensor.List, _ io.ReaderAt, reply []byte) error {
@@ -192,7 +192,7 @@ func TestWeightsStayForTheNextTaskOnlyIfTheyAreWhole(t *testing.T) {
 }
 
 func TestAFullCardMakesRoomOrRefusesAndGoesOn(t *testing.T) {
-	c, s := card(t), sample.Sample{Seed: 1, Rows: 3, Vocabulary: 2000, Head: 128, Heads: 2, Sharing: 1, Format: tensor.Q80}
+	c, s := card(t), sample.Sample{Seed: 1, Rows: 3, Vocabulary: 2000, Hidden: 256, Head: 128, Heads: 2, Sharing: 1, Format: tensor.Q80}
 	hidden := c.free - 2<<20
 	c.free -= hidden
 	defer func() { c.free += hidden }()

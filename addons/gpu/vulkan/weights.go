@@ -109,5 +109,5 @@ func (l levels) from(row int) levels {
 // expand decodes and rounds some stored rows.
 func (c *Card) expand(to levels, from place, s tensor.Shape, first, rows int) {
 	c.dispatch(rowKernel(s.Width, tensor.Load, s.Format, true), [3]int{1, rows, 1}, rowTerms(rows, s.Width), []place{to.values, to.steps, from},
-		uint32(s.Width), uint32(s.Format.RowBytes(s.Width)), 0, 0, uint32(first), 0, uint32(tensor.Group(s.Width)))
+		0, uint32(s.Width), uint32(s.Format.RowBytes(s.Width)), uint32(tensor.Group(s.Width)), 0, 0, uint32(first))
 }

@@ -37,6 +37,8 @@ uint64_t bytes_of(const Program::Tensor &t, uint64_t rows)
 	constexpr uint64_t overhead = 256;
 	if (t.kind == SHEAF_CACHE)
 		return rows * (3 * t.width + 8 * t.width / t.head) + overhead;
+	if (t.kind == SHEAF_WEIGHTS)
+		rows = round_up(rows, 16);
 	return rows * (t.kind == SHEAF_LEVELS || t.kind == SHEAF_WEIGHTS ? t.width + 4 : ggml_row_size(t.format, t.width)) + overhead;
 }
 
@@ -295,7 +297,7 @@ private:
 
 } // namespace
 
-// The usual cache is a third as large as the model's files. That gives a large model enough sequences to keep a card busy.
+// A small model gets a small cache, so that it fits most volunteers. A large one gets enough sequences to keep a card busy.
 Needs needs_of(const Program &program, uint64_t stored_bytes)
 {
 	uint64_t weights = 0, values = 0, attended = 0, cell_bytes = 1;
@@ -306,9 +308,11 @@ Needs needs_of(const Program &program, uint64_t stored_bytes)
 		attended += step.op.code == SHEAF_ATTEND ? out.width : 0;
 		cell_bytes += step.op.code == SHEAF_STORE ? bytes_of(out, 1) - bytes_of(out, 0) : 0;
 	}
+	constexpr uint64_t small_model = 1536 << 20;
+	uint64_t cache_bytes = std::max<uint64_t>(usual_cache_bytes, (std::max(stored_bytes, small_model) - small_model) / 2);
 	size_t least = least_cells_for(program), cells = least;
 	if (!program.embeds)
-		cells = round_up(std::clamp<uint64_t>(std::max<uint64_t>(usual_cache_bytes, stored_bytes / 3) / cell_bytes, least, most_cells / 4), 4 * cell_step);
+		cells = round_up(std::clamp<uint64_t>(cache_bytes / cell_bytes, least, most_cells / 4), cell_step);
 	uint64_t memory = memory_for(program, cells);
 
 	// These follow the sandbox's count of work, in which a product for one row costs as much as five rows among many.

@@ -79,6 +79,8 @@ private:
 		case GGML_OP_MUL:
 			if (is_named(b, "inp_scale_rows"))
 				return scale(a, scale_of_embeddings(node));
+			if (is_named(b, "inp_attn_scale")) // it is 1 at all positions that the program has; see longest_of
+				return value(a);
 			if ((a->op == GGML_OP_NORM || a->op == GGML_OP_RMS_NORM) && b->op == GGML_OP_NONE && b->ne[0] == a->ne[0])
 				return normalize(a, value(b));
 			return combine(SHEAF_MULTIPLY, node);
@@ -348,6 +350,19 @@ private:
 	uint32_t cache = 0;                                // of the last layer
 };
 
+// longest_of stops where a model begins to scale its queries by their position.
+size_t longest_of(const llama_hparams &hparams, bool embeds)
+{
+	size_t longest = embeds ? longest_text : longest_chat;
+	if (hparams.n_ctx_train > 0)
+		longest = std::min<size_t>(longest, hparams.n_ctx_train);
+	if (hparams.f_attn_temp_scale == 0)
+		return longest;
+	if (hparams.attn_temp_pow || hparams.f_attn_temp_offset != 0)
+		throw Uncovered("its queries depend on their position in an unusual way");
+	return std::min<size_t>(longest, hparams.n_attn_temp_floor_scale);
+}
+
 void read_window(Program &program, const llama_hparams &hparams)
 {
 	program.before = program.after = longest_chat;
@@ -392,9 +407,7 @@ Program translate(llama_model *model, const Files &files, bool embeds)
 	program.embeds = embeds;
 	program.causal = llama_get_causal_attn(context.get());
 	program.pooling = model->hparams.pooling_type;
-	program.longest = embeds ? longest_text : longest_chat;
-	if (llama_model_n_ctx_train(model) > 0)
-		program.longest = std::min<size_t>(program.longest, llama_model_n_ctx_train(model));
+	program.longest = longest_of(model->hparams, embeds);
 	read_window(program, model->hparams);
 	const ggml_tensor *result = embeds ? graph.get_embd_pooled() : graph.get_logits();
 	if (result == nullptr || (!embeds && !program.causal))

@@ -154,9 +154,10 @@ def distance(got, want):
 WINDOW = {"attention__sliding_window": 24, "attention__sliding_window_pattern": 2, "rope__freq_base": 1e6}
 DENSE = {"dense_2_feat_in": WIDTH, "dense_2_feat_out": HIDDEN, "dense_3_feat_in": HIDDEN, "dense_3_feat_out": WIDTH}
 YARN = {"rope__scaling__type": "yarn", "rope__scaling__factor": 4.0, "rope__scaling__original_context_length": 80}
+SCALED = {"attention__temperature_scale": 0.1, "rope__scaling__original_context_length": 310}
 MODELS = [
     ("llama", {"types": ["Q4_K", "Q6_K", "Q5_K"]}),
-    ("mistral3", {"types": ["Q4_0", "Q5_0"]}),
+    ("mistral3", YARN | SCALED | {"types": ["Q4_0", "Q5_0"]}),
     ("qwen2", YARN),
     ("qwen3", {}),
     ("qwen3", {"pooling_type": 3}),

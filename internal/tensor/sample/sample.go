@@ -15,6 +15,7 @@ import (
 type Sample struct {
 	Seed                 uint64
 	Rows, Vocabulary     uint32
+	Hidden               uint32 // the width of a few further rows
 	Head, Heads, Sharing uint32 // the size and number of a cache's heads, and the queries for each
 	Format               tensor.Format
 	Wild                 bool
@@ -23,14 +24,15 @@ type Sample struct {
 // Room is enough memory for the tensors of SelfTest.
 const Room = 64 << 20
 
-// recorded is what the reference computes. A change here is a new version of the operations.
+// recorded is what the reference computes, with the usual sizes of heads and rows.
+// A change here is a new version of the operations.
 var recorded = []struct {
 	Sample
 	digest string
 }{
-	{Sample{1, 70, 301, 128, 2, 1, tensor.Q80, false}, "4c2460c1eeff0c62"},
-	{Sample{2, 5, 130, 128, 1, 2, tensor.Q4K, false}, "706bc987d3eec31d"},
-	{Sample{3, 9, 67, 128, 2, 1, tensor.Q6K, true}, "a9a9eb7866672611"},
+	{Sample{1, 70, 301, 576, 64, 2, 2, tensor.Q80, false}, "9925f72b5897a17c"},
+	{Sample{2, 5, 130, 4352, 128, 1, 2, tensor.Q4K, false}, "83694996ad6cdc67"},
+	{Sample{3, 9, 67, 2048, 256, 1, 1, tensor.Q6K, true}, "f8f1422f61877add"},
 }
 
 // SelfTest returns an error unless run gives the recorded replies. It must run each list on a new device.
@@ -103,6 +105,12 @@ func (s Sample) Build() *Builder {
 	for _, logits := range []tensor.Handle{product(s.Vocabulary, tensor.Op{Code: tensor.Activate, A: x, B: gate}), b.Floats(s.Rows, s.Vocabulary)} {
 		compute(13, tensor.Op{Code: tensor.Choose, A: logits}, s.each(func(uint32) []uint32 { return s.rule(b) })...)
 	}
+
+	// A card divides a long row among more threads, and a product with few rows among several work groups.
+	const few = 2
+	levels := b.Do(tensor.Op{Code: tensor.Normalize, Out: b.Create(tensor.Levels, few, s.Hidden), A: b.Floats(few, s.Hidden), Rows: few, Head: s.Hidden, Number: 1e-5})
+	x = b.Do(tensor.Op{Code: tensor.Product, Out: b.Create(tensor.Floats, few, s.Rows), A: levels, B: b.Load(tensor.Weights, s.Format, s.Rows, s.Hidden), Rows: few})
+	b.Do(tensor.Op{Code: tensor.Read, A: x, Rows: few})
 	return b
 }
 

@@ -13,7 +13,7 @@ layout(constant_id = 3) const uint FORMAT = F32;
 layout(constant_id = 4) const bool ROUNDS = false;
 layout(push_constant) uniform Arguments {
 	Vectors result; Floats steps; Vectors a; Vectors b; Vectors c; Words indexes;
-	layout(offset = 64) uint width; uint a_bytes, b_width, b_stride, first, mode, group;
+	layout(offset = 64) uint first_row; uint width, a_bytes, group, b_width, b_stride, first, mode;
 	float epsilon, per_value, linear, cubic;
 };
 
@@ -92,7 +92,7 @@ void normalize_row()
 
 void main()
 {
-	uint row = gl_WorkGroupID.y;
+	uint row = first_row + gl_WorkGroupID.y;
 	uint start = (row * gl_NumWorkGroups.x + gl_WorkGroupID.x) * width;
 	EACH_PART(p) x[p] = COLUMN(p) < width ? compute(row, COLUMN(p)) : zeros();
 	if (CODE == NORMALIZE)

@@ -8,12 +8,12 @@
 
 layout(push_constant) uniform Arguments {
 	Quads keys; Bytes values; Floats steps; Vectors new_keys; Vectors new_values; Words places;
-	layout(offset = 64) uint cells; uint group;
+	layout(offset = 64) uint first_row; uint cells, group;
 };
 
 void main()
 {
-	uint head = gl_WorkGroupID.x, row = gl_WorkGroupID.y, part = THREAD % 16;
+	uint head = gl_WorkGroupID.x, row = first_row + gl_WorkGroupID.y, part = THREAD % 16;
 	uint cell = head * cells + places.at[row], first = (row * gl_NumWorkGroups.x + head) * SIZE + 16 * part;
 	bool has_key = THREAD < 16 && part < PARTS, has_value = THREAD / 16 == 1 && part < PARTS;
 	Part key = rotate(has_key ? load(new_keys, first) : zeros(), group);
