@@ -65,7 +65,9 @@ func (t *tensor) block(head, cell int) block {
 }
 
 func (d *CPU) store(op *Op, cells []uint32) {
-	cache, keys, values := d.tensors[op.Out], d.tensors[op.A], d.tensors[op.B]
+	cache := d.tensors[op.Out]
+	keys := d.tensors[op.A]
+	values := d.tensors[op.B]
 	size := cache.Head
 	x, levels := sized(&d.row, size), sized(&d.rounded, 2*size)
 	for r, cell := range cells {
@@ -102,8 +104,12 @@ type query struct {
 
 func (d *CPU) attend(op *Op, spans []Span) {
 	const together = 64 // queries
-	out, queries, cache := d.tensors[op.Out], d.tensors[op.A], d.tensors[op.B]
-	a, size, sharing := &d.attention, cache.Head, queries.Width/cache.Width
+	out := d.tensors[op.Out]
+	queries := d.tensors[op.A]
+	cache := d.tensors[op.B]
+	a := &d.attention
+	size := cache.Head
+	sharing := queries.Width / cache.Width
 	a.size = size
 	x := sized(&d.row, size)
 	for run := range Runs(spans, max(1, together/sharing)) {

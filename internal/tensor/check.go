@@ -115,7 +115,11 @@ type operands struct {
 
 // fit reports whether the shapes and parameters are valid.
 func (o operands) fit() bool {
-	rows, out, a, b, first := o.rows, o.out, o.a, o.b, int(o.First)
+	rows := o.rows
+	out := o.out
+	a := o.a
+	b := o.b
+	first := int(o.First)
 	switch o.Code {
 	case Write:
 		return out.has(Floats, first+rows, out.Width)
@@ -142,7 +146,9 @@ func (o operands) fit() bool {
 
 // restFits is fit for what follows A in the operations from Add to Turn.
 func (o operands) restFits() bool {
-	rows, b, width := o.rows, o.b, o.out.Width
+	rows := o.rows
+	b := o.b
+	width := o.out.Width
 	switch o.Code {
 	case Normalize:
 		head := int(o.Head)

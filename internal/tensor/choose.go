@@ -21,7 +21,9 @@ func (d *CPU) choose(op *Op, rules []Rule) {
 		out, logits := d.tensors[op.Out].row(r), d.tensors[op.A].row(r)
 		padded := sized(&d.other, wholeParts(len(logits)))
 		hide(padded[copy(padded, logits):])
-		top, sharpness, token := d.highest(padded), Limit(rule.Sharpness), int(rule.Token)
+		top := d.highest(padded)
+		sharpness := Limit(rule.Sharpness)
+		token := int(rule.Token)
 		switch {
 		case token < len(logits):
 		case sharpness > 0:

@@ -99,7 +99,9 @@ func sized[T any](buffer *[]T, n int) []T {
 
 // computeRows runs the operations from Copy to Turn.
 func (d *CPU) computeRows(l List, op *Op) {
-	out, a, b := d.tensors[op.Out], d.tensors[op.A], d.tensors[op.B]
+	out := d.tensors[op.Out]
+	a := d.tensors[op.A]
+	b := d.tensors[op.B]
 	x := sized(&d.row, out.Width)
 	for r := range int(op.Rows) {
 		switch op.Code {

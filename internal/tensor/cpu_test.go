@@ -104,7 +104,9 @@ func TestRowOperationsAreAsPreciseAsFloats(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b, op := sample.NewBuilder(1), c.op
 			others := []tensor.Handle{b.Floats(rows, max(c.bWidth, 1)), b.Floats(rows, head)}
-			op.Rows, op.Out, op.A = rows, b.Create(tensor.Floats, rows, width), b.Floats(rows, width)
+			op.Rows = rows
+			op.Out = b.Create(tensor.Floats, rows, width)
+			op.A = b.Floats(rows, width)
 			if c.bWidth > 0 {
 				op.B, op.C = others[0], others[1]
 			}
@@ -130,7 +132,9 @@ func TestProductsAreAsPreciseAsEightBits(t *testing.T) {
 func TestAttentionIsASoftmaxWhateverItsBatchAndPlace(t *testing.T) {
 	const rows, head, heads, sharing, window, scale = 150, 64, 2, 3, 100, 0.7
 	b := sample.NewBuilder(1)
-	queries, keys, values := b.Floats(rows, head*heads*sharing), b.Floats(rows, head*heads), b.Floats(rows, head*heads)
+	queries := b.Floats(rows, head*heads*sharing)
+	keys := b.Floats(rows, head*heads)
+	values := b.Floats(rows, head*heads)
 	cache := b.Do(tensor.Op{Code: tensor.Create, Kind: tensor.Cache, Rows: 6 * tensor.Block, Width: head * heads, Head: head})
 	attend := func(place uint32, queries tensor.Handle, first, count uint32) tensor.Handle {
 		var spans []uint32
@@ -143,7 +147,9 @@ func TestAttentionIsASoftmaxWhateverItsBatchAndPlace(t *testing.T) {
 	last := b.Do(tensor.Op{Code: tensor.Pick, Out: b.Create(tensor.Floats, 1, head*heads*sharing), A: queries, Rows: 1}, rows-1)
 	x := read(t, b, attend(0, queries, 0, rows), queries, keys, values, attend(3*tensor.Block, last, rows-1, 1))
 	near(t, x[0], 0.015, func(r, c int) float64 {
-		mixed, total, shared := 0.0, 0.0, c/head/sharing*head
+		mixed := 0.0
+		total := 0.0
+		shared := c / head / sharing * head
 		for seen := max(0, r-window); seen <= r; seen++ {
 			share := math.Exp(scale * dot(x[1][r][c/head*head:][:head], x[2][seen][shared:]))
 			mixed += share * x[3][seen][shared+c%head]

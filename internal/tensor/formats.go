@@ -116,7 +116,9 @@ func (d *decoder) q50(to []float32, b []byte) {
 
 // k reads Q4_K and Q5_K. Each of a block's eight parts has a scale and an offset of six bits.
 func (d *decoder) k(to []float32, b, fifth, nibbles []byte) {
-	scaleUnit, offsetUnit, packed := half(b), half(b[2:]), b[4:16]
+	scaleUnit := half(b)
+	offsetUnit := half(b[2:])
+	packed := b[4:16]
 	for part := range 8 {
 		scale, offset := packed[part]&63, packed[part+4]&63
 		if part >= 4 {
@@ -133,7 +135,9 @@ func (d *decoder) k(to []float32, b, fifth, nibbles []byte) {
 func (d *decoder) q6k(to []float32, b []byte) {
 	unit := half(b[208:])
 	for part := range 16 {
-		side, quarter, first := part/8, part/2%4, part%2*16
+		side := part / 8
+		quarter := part / 2 % 4
+		first := part % 2 * 16
 		for i := first; i < first+16; i += 8 {
 			d.put(i, field(b[64*side+quarter%2*32+i:], quarter/2*4, 15)|field(b[128+32*side+i:], 2*quarter, 3)<<4)
 		}

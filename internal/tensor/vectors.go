@@ -30,23 +30,26 @@ var plain = vectors{rotate, largest, highest, level, total, scale, add, multiply
 func rotate(x []float32, group int) {
 	for i := 0; i < len(x); i += 4 {
 		four := x[i : i+4 : i+4]
+		sign := float32(1)
 		if i%16 == 12 {
-			four[0], four[1], four[2] = -four[0], -four[1], -four[2]
-		} else {
-			four[3] = -four[3]
+			sign = -1
 		}
-		a, b, c, d := four[0]+four[1], four[0]-four[1], four[2]+four[3], four[2]-four[3]
-		four[0], four[1], four[2], four[3] = a+c, b+d, a-c, b-d
+		a, b := butterfly(mul(sign, four[0]), mul(sign, four[1]))
+		c, d := butterfly(mul(sign, four[2]), mul(-sign, four[3]))
+		four[0], four[2] = butterfly(a, c)
+		four[1], four[3] = butterfly(b, d)
 	}
 	for half := 4; half < group; half *= 2 {
 		for start := 0; start < len(x); start += 2 * half {
 			left, right := x[start:][:half], x[start+half:][:half]
 			for i := range left {
-				left[i], right[i] = left[i]+right[i], left[i]-right[i]
+				left[i], right[i] = butterfly(left[i], right[i])
 			}
 		}
 	}
 }
+
+func butterfly(a, b float32) (sum, difference float32) { return a + b, a - b }
 
 // largest returns the largest magnitude, but at least tiny.
 func largest(x []float32) float32 {

@@ -43,7 +43,9 @@ func (d *CPU) read(op *Op, to []byte, from int) error {
 }
 
 func (d *CPU) multiplyByWeights(op *Op) {
-	out, a, weights := d.tensors[op.Out], d.tensors[op.A], d.tensors[op.B]
+	out := d.tensors[op.Out]
+	a := d.tensors[op.A]
+	weights := d.tensors[op.B]
 	rows := int(op.Rows)
 	for first := 0; first < weights.Rows; first += tileRows {
 		count := min(tileRows, weights.Rows-first)

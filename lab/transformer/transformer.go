@@ -38,11 +38,25 @@ const tokensAt, cellsAt, spansAt, outputsAt, rulesAt = 0, batch, 2 * batch, 4 * 
 // New returns a model for so many sequences. The formats are mixed as Q4_K and Q6_K are in Q4_K_M.
 func New(s Shape, usual, finer tensor.Format, sequences uint32) *Model {
 	m := &Model{Builder: sample.NewBuilder(1), Shape: s, sequences: sequences}
-	width, hidden, head, narrow, vocabulary := s.Width, s.Hidden, s.Head, s.Narrow, s.Vocabulary
+	width := s.Width
+	hidden := s.Hidden
+	head := s.Head
+	narrow := s.Narrow
+	vocabulary := s.Vocabulary
 	load := func(f tensor.Format, rows, width uint32) tensor.Handle { return m.Load(tensor.Weights, f, rows, width) }
 	floats := func(width uint32) tensor.Handle { return m.Create(tensor.Floats, batch, width) }
-	x, y, q, turned, k, turnedK, v := floats(width), floats(width), floats(width), floats(width), floats(narrow), floats(narrow), floats(narrow)
-	gate, up, cosines, sines, gain := floats(hidden), floats(hidden), m.Floats(batch, head), m.Floats(batch, head), m.Floats(1, width)
+	x := floats(width)
+	y := floats(width)
+	q := floats(width)
+	turned := floats(width)
+	k := floats(narrow)
+	turnedK := floats(narrow)
+	v := floats(narrow)
+	gate := floats(hidden)
+	up := floats(hidden)
+	cosines := m.Floats(batch, head)
+	sines := m.Floats(batch, head)
+	gain := m.Floats(1, width)
 	levels, wide := m.Create(tensor.Levels, batch, width), m.Create(tensor.Levels, batch, hidden)
 	m.body = []tensor.Op{{Code: tensor.Pick, Out: x, A: m.Load(tensor.Table, usual, vocabulary, width), Offset: tokensAt}}
 	for layer := range s.Layers {
@@ -92,7 +106,9 @@ func (m *Model) step(first, sequences, position, tokens uint32) tensor.List {
 	for row := range sequences * tokens {
 		start := (first + row/tokens) * (prompt + answer)
 		cell := start + position + row%tokens
-		l.Data[tokensAt+row], l.Data[cellsAt+row], l.Data[outputsAt+row/tokens] = m.Below(m.Vocabulary), cell, row
+		l.Data[tokensAt+row] = m.Below(m.Vocabulary)
+		l.Data[cellsAt+row] = cell
+		l.Data[outputsAt+row/tokens] = row
 		l.Data[spansAt+2*row], l.Data[spansAt+2*row+1] = start, cell+1
 		copy(l.Data[rulesAt+tensor.RuleWords*int(row):], []uint32{math.Float32bits(1), 0, tensor.Whole, 0, row, math.MaxUint32})
 	}

@@ -50,7 +50,9 @@ func (t tile) String() string {
 // tiles returns the variants that the card can run.
 func (c *Card) tiles() []tile {
 	unfit := func(t tile) bool {
-		m, n, k := int(c.unit[0]), int(c.unit[1]), int(c.unit[2])
+		m := int(c.unit[0])
+		n := int(c.unit[1])
+		k := int(c.unit[2])
 		shared := t.stages * (t.m + t.n) * (t.k + 16)
 		return m == 0 || t.wm%m != 0 || t.wn%n != 0 || t.k%k != 0 || k%8 != 0 || shared > int(c.sharedMemory)
 	}
@@ -72,7 +74,10 @@ func (c *Card) productKernel(t tile) kernel {
 // product takes as many columns at once as fit into a batch, and into the scratch buffer if the weights must be expanded.
 func (t *Task) product(op *tensor.Op) {
 	const least = 256 // columns
-	c, out, a, w := t.card, t.tensors[op.Out], t.tensors[op.A], t.tensors[op.B]
+	c := t.card
+	out := t.tensors[op.Out]
+	a := t.tensors[op.A]
+	w := t.tensors[op.B]
 	rows := int(op.Rows)
 	atOnce := min(int(c.batchTerms/productTerms(rows, 1, w.Width)), tensor.MaxLogits)
 	if w.loaded.stored {

@@ -125,8 +125,14 @@ func divideUp(n, by int) int { return (n + by - 1) / by }
 
 // computeRows runs the operations from Copy to Turn.
 func (t *Task) computeRows(l tensor.List, op *tensor.Op) {
-	out, a, b := t.tensors[op.Out], t.tensors[op.A], t.tensors[op.B]
-	rows, width, format, aBytes, bStride := int(op.Rows), out.Width, tensor.F32, 4*a.Width, b.Width
+	out := t.tensors[op.Out]
+	a := t.tensors[op.A]
+	b := t.tensors[op.B]
+	rows := int(op.Rows)
+	width := out.Width
+	format := tensor.F32
+	aBytes := 4 * a.Width
+	bStride := b.Width
 	to := levelsIn(out.buffer, out.Shape)
 	var linear, cubic float32
 	switch op.Code {
@@ -197,7 +203,9 @@ func (t *Task) attend(l tensor.List, op *tensor.Op) {
 
 // attendRuns computes runs with up to so many queries for each head of the cache.
 func (t *Task) attendRuns(l tensor.List, op *tensor.Op, runs []tensor.Run, queries int) {
-	c, a, cache := t.card, t.tensors[op.A], t.tensors[op.B]
+	c := t.card
+	a := t.tensors[op.A]
+	cache := t.tensors[op.B]
 	keys, values, steps := cache.parts()
 	atOnce := min(max(1<<bits.Len(uint(queries-1)), minQueries), maxQueries)
 	const termsPerValue = 64 // four, but far slower than in a product
@@ -218,7 +226,10 @@ func (t *Task) attendRuns(l tensor.List, op *tensor.Op, runs []tensor.Run, queri
 }
 
 func (t *Task) choose(l tensor.List, op *tensor.Op) {
-	c, out, logits, rows := t.card, t.tensors[op.Out], t.tensors[op.A], int(op.Rows)
+	c := t.card
+	out := t.tensors[op.Out]
+	logits := t.tensors[op.A]
+	rows := int(op.Rows)
 	const passes = 100 // over a row, at most
 	termsPerRow := passes * rowTerms(1, logits.Width) / 8
 	for first, count := range c.pieces(rows, termsPerRow) {

@@ -40,7 +40,9 @@ func card(t testing.TB) *Card {
 	if err != nil {
 		t.Fatal(err)
 	}
-	products, batchTerms, free := c.products, c.batchTerms, c.free
+	products := c.products
+	batchTerms := c.batchTerms
+	free := c.free
 	t.Cleanup(func() {
 		for source := range c.kept {
 			c.forget(source)
