@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import Any
 
 SHAPES = ((128, 12, 16), (32, 128, 32))  # requests, and the tokens in each prompt and each answer
 LIMITS = ("--memory=2GiB", "--tensors=4GiB")
@@ -24,20 +25,26 @@ def cpu_seconds(command: list[str]) -> float:
     return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
 
-def in_sandbox(module: str, model: str, requests: int, prompt: int, answer: int) -> float:
+def answers_to(module: str, model: str, bodies: list[dict[str, Any]]) -> tuple[float, list[dict[str, Any]]]:
+    """Returns the CPU seconds of a task with some requests, and the bodies of its answers."""
     with tempfile.TemporaryDirectory() as folder:
         inputs, outputs = Path(folder, "in"), Path(folder, "out")
         inputs.mkdir()
         shutil.copy(model, inputs / "model.gguf")
         with open(inputs / "requests.jsonl", "w") as file:
-            for i in range(requests):
-                tokens = [1000 + (37 * i + 101 * k) % 20000 for k in range(prompt)]
-                body = {"prompt": tokens, "max_tokens": answer + 1, "temperature": 0}  # the last token is never read
+            for i, body in enumerate(bodies):
                 print(json.dumps({"custom_id": str(i), "url": "/v1/completions", "body": body}), file=file)
         sheaf = os.environ.get("SHEAF", "sheaf")
         seconds = cpu_seconds([sheaf, "task", "run", module, f"--in={inputs}", f"--out={outputs}", *LIMITS])
-        answers = map(json.loads, (outputs / "answers.jsonl").read_bytes().splitlines())
-        return int(sum(a["response"]["body"]["usage"]["total_tokens"] - 1 for a in answers)) / seconds
+        lines = (outputs / "answers.jsonl").read_bytes().splitlines()
+        return seconds, [json.loads(line)["response"]["body"] for line in lines]
+
+
+def in_sandbox(module: str, model: str, requests: int, prompt: int, answer: int) -> float:
+    prompts = [[1000 + (37 * i + 101 * k) % 20000 for k in range(prompt)] for i in range(requests)]
+    bodies = [{"prompt": p, "max_tokens": answer + 1, "temperature": 0} for p in prompts]  # the last token is never read
+    seconds, answers = answers_to(module, model, bodies)
+    return int(sum(a["usage"]["total_tokens"] - 1 for a in answers)) / seconds
 
 
 def native(bench: str, model: str, requests: int, prompt: int, answer: int) -> float:
