@@ -56,7 +56,8 @@ func (c *Card) queueFamily() (uint32, error) {
 
 func (c *Card) createDevice(family uint32) error {
 	v12 := physicalDeviceVulkan12Features{
-		header: header{kind: isPhysicalDeviceVulkan12Features}, storageBuffer8BitAccess: 1, shaderInt8: 1, bufferDeviceAddress: 1, vulkanMemoryModel: 1,
+		header: header{kind: isPhysicalDeviceVulkan12Features}, storageBuffer8BitAccess: 1, shaderInt8: 1, bufferDeviceAddress: 1,
+		vulkanMemoryModel: 1, vulkanMemoryModelDeviceScope: 1,
 	}
 	v13 := physicalDeviceVulkan13Features{
 		header:              header{isPhysicalDeviceVulkan13Features, unsafe.Pointer(&v12)},

@@ -83,8 +83,9 @@ type (
 		header
 		_, _, storageBuffer8BitAccess, _, _, _, _, _, shaderInt8 uint32
 		_                                                        [29]uint32
-		bufferDeviceAddress, _, _, vulkanMemoryModel             uint32
-		_                                                        [5]uint32
+		bufferDeviceAddress, _, _                                uint32
+		vulkanMemoryModel, vulkanMemoryModelDeviceScope          uint32
+		_                                                        [4]uint32
 	}
 	physicalDeviceVulkan13Features struct {
 		header
