@@ -31,13 +31,17 @@ var (
 		{64, 64, 64, 32, 32, 2},
 		{64, 64, 128, 32, 32, 1},
 		{64, 128, 128, 32, 32, 1},
-		{128, 128, 64, 64, 64, 2},
+		{128, 128, 64, 32, 32, 1},
 		{128, 128, 64, 64, 32, 2},
-		{128, 128, 128, 64, 64, 1},
+		{128, 128, 64, 64, 64, 2},
 		{128, 128, 128, 64, 32, 1},
+		{128, 128, 128, 64, 64, 1},
 		{128, 256, 64, 64, 64, 1},
 	}
 )
+
+// maxUnits bounds the matrices of sums in a subgroup. A shader with more can take minutes to compile.
+const maxUnits = 16
 
 // String names the variant for people.
 func (t tile) String() string {
@@ -54,7 +58,7 @@ func (c *Card) tiles() []tile {
 		n := int(c.unit[1])
 		k := int(c.unit[2])
 		shared := t.stages * (t.m + t.n) * (t.k + 16)
-		return m == 0 || t.wm%m != 0 || t.wn%n != 0 || t.k%k != 0 || k%8 != 0 || shared > int(c.sharedMemory)
+		return m == 0 || t.wm%m != 0 || t.wn%n != 0 || t.k%k != 0 || k%8 != 0 || t.wm/m*t.wn/n > maxUnits || shared > int(c.sharedMemory)
 	}
 	return slices.Concat(dotTiles, slices.DeleteFunc(slices.Clone(unitTiles), unfit))
 }

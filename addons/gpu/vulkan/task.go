@@ -233,7 +233,7 @@ func (t *Task) choose(l tensor.List, op *tensor.Op) {
 	const passes = 100 // over a row, at most
 	termsPerRow := passes * rowTerms(1, logits.Width) / 8
 	for first, count := range c.pieces(rows, termsPerRow) {
-		c.dispatch(kernel{"choose", [11]uint32{512}}, [3]int{count, 1, 1}, termsPerRow*uint64(count),
+		c.dispatch(kernel{"choose", [11]uint32{min(512, 32*c.subgroup)}}, [3]int{count, 1, 1}, termsPerRow*uint64(count),
 			[]place{out.at(0), logits.at(0), c.stageTable(l, table{op.Offset, tensor.RuleWords * rows})}, uint32(first), uint32(logits.Width), uint32(out.Width))
 	}
 }
