@@ -75,6 +75,7 @@ func (h Helper) environment() []string {
 		kept = append(kept, child.EagerVariable+"=1")
 	}
 	if dir := os.Getenv(CacheVariable); filepath.IsAbs(dir) {
+		_ = os.MkdirAll(dir, 0o700) // otherwise the driver fails, or does without
 		// A Mesa that was built without memfd_create, such as conda-forge's, does not start without the last one.
 		return append(kept, CacheVariable+"="+dir, "MESA_SHADER_CACHE_DIR="+dir, "__GL_SHADER_DISK_CACHE_PATH="+dir, "XDG_RUNTIME_DIR="+dir)
 	}

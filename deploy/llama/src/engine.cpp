@@ -80,7 +80,12 @@ void take(const Model &model, Work &w, size_t position, size_t output)
 		append(model, r, s, token);
 	}
 	if (r.logprobs >= 0 && position + 1 < s.tokens.size()) {
-		s.scores.push_back(choice && logits == nullptr ? choice->score : score(logits, model.vocabulary, s.tokens[position + 1], r.logprobs));
+		llama_token token = s.tokens[position + 1];
+		if (choice && choice->token != token) {
+			auto [likeliest, its_score] = choice->score.likeliest[0];
+			choice->score.chosen = logits[token] - logits[likeliest] + its_score;
+		}
+		s.scores.push_back(choice ? choice->score : score(logits, model.vocabulary, token, r.logprobs));
 		s.scores.back().likeliest.resize(std::min(r.logprobs, model.vocabulary));
 	}
 	if (!w.finished() && position + 2 >= s.limit)

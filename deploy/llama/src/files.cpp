@@ -52,7 +52,7 @@ Files::Files(const std::vector<std::string> &paths) : paths(paths)
 		for (int64_t i = 0; i < gguf_get_n_tensors(header); i++) {
 			uint64_t offset = gguf_get_data_offset(header) + gguf_get_tensor_offset(header, i);
 			if (offset + gguf_get_tensor_size(header, i) > size)
-				throw std::runtime_error("the model cannot be loaded, because " + path.substr(path.rfind('/') + 1) + " is corrupted or incomplete; download it again");
+				throw std::runtime_error((paths.size() > 1 ? path.substr(path.rfind('/') + 1) : "the model's file") + " is corrupted or incomplete; download it again");
 			tensors[gguf_get_tensor_name(header, i)] = {file, offset};
 			quantized = quantized || ggml_is_quantized(gguf_get_tensor_type(header, i));
 		}

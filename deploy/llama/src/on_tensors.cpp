@@ -13,7 +13,7 @@ using Data = Program::Data;
 constexpr uint32_t most_ranks = 20, scored_width = 3 + 2 * most_ranks; // see Choose in docs/reference/tensors.md
 constexpr size_t cell_step = 256, most_cells = 1 << 18, most_texts = 128;
 
-size_t round_up(size_t n, size_t step) { return (n + step - 1) / step * step; }
+uint64_t round_up(uint64_t n, uint64_t step) { return (n + step - 1) / step * step; }
 
 // Sizes are the rows of the tensors that depend on the memory.
 struct Sizes {
@@ -313,7 +313,7 @@ Needs needs_of(const Program &program, uint64_t stored_bytes)
 	size_t least = least_cells_for(program), cells = least;
 	if (!program.embeds)
 		cells = round_up(std::clamp<uint64_t>(cache_bytes / cell_bytes, least, most_cells / 4), cell_step);
-	uint64_t memory = memory_for(program, cells);
+	uint64_t memory = round_up(memory_for(program, cells), 1 << 20);
 
 	// These follow the sandbox's count of work, in which a product for one row costs as much as five rows among many.
 	uint64_t per_token = weights / 16 + 32 * values;
@@ -324,7 +324,7 @@ std::unique_ptr<Network> on_tensors(Program program, uint64_t memory)
 {
 	size_t cells = least_cells_for(program);
 	if (memory_for(program, cells) > memory)
-		throw std::runtime_error("the model needs " + std::to_string((memory_for(program, cells) >> 20) + 1) + " MiB for its tensors; raise limits.tensors");
+		throw std::runtime_error("the model needs " + std::to_string((memory_for(program, cells) >> 20) + 1) + " MiB for its tensors; raise limits.tensors, or --tensors");
 	while (!program.embeds && cells < most_cells && memory_for(program, cells + cell_step) <= memory)
 		cells += cell_step;
 	return std::make_unique<OnTensors>(std::move(program), cells);

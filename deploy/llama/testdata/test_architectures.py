@@ -214,6 +214,11 @@ class OnTensors(unittest.TestCase):
         self.assertEqual(len(choice["text"]), 128)
         self.assertEqual(numbers(scored)[-128:], choice["logprobs"]["token_logprobs"])
 
+    def test_a_bias_changes_no_score(self):
+        model, body = seeded("llama"), {"prompt": prompt(5), "max_tokens": 1, "logprobs": 0, "logit_bias": {"77": 100}}
+        biased, scored = self.answers(model, [body, scoring([*prompt(5), 77])])
+        self.assertEqual(biased["choices"][0]["logprobs"]["token_logprobs"], numbers(scored)[-1:])
+
     def test_tokens_are_drawn_by_their_probabilities(self):
         body = {"prompt": [prompt(2)] * 16, "max_tokens": 1, "n": 128, "logprobs": 3, "top_k": 3, "temperature": 0.5}
         [answer] = self.answers(seeded("llama"), [body])
