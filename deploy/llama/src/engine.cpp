@@ -81,7 +81,7 @@ void take(const Model &model, Work &w, size_t position, size_t output)
 	}
 	if (r.logprobs >= 0 && position + 1 < s.tokens.size()) {
 		llama_token token = s.tokens[position + 1];
-		if (choice && choice->token != token) {
+		if (choice && logits != nullptr) { // the token may differ from the choice
 			auto [likeliest, its_score] = choice->score.likeliest[0];
 			choice->score.chosen = logits[token] - logits[likeliest] + its_score;
 		}
