@@ -59,7 +59,7 @@ func TestTasksShareOneHelper(t *testing.T) {
 		})
 	}
 	tasks.Wait()
-	if s := l.Status(); s.Products != 18 || s.Info != before.Info {
+	if s := l.Status(); s.Products != 27 || s.Info != before.Info {
 		t.Errorf("%+v; before: %+v", s, before)
 	}
 }

@@ -2,11 +2,8 @@ package tensor
 
 import "math"
 
-// A stored float is zero, or has a magnitude from tiny to huge.
+// A stored float is zero, or has a magnitude from 2⁻³² to 2³².
 const (
-	tiny = 0x1p-32
-	huge = 0x1p32
-
 	tinyBits = (127 - 32) << 23
 	hugeBits = (127 + 32) << 23
 	signBit  = 1 << 31

@@ -51,7 +51,7 @@ func rotate(x []float32, group int) {
 
 func butterfly(a, b float32) (sum, difference float32) { return a + b, a - b }
 
-// largest returns the largest magnitude, but at least tiny.
+// largest returns the largest magnitude, but at least 2⁻³².
 func largest(x []float32) float32 {
 	most := uint32(tinyBits)
 	for _, value := range x {
