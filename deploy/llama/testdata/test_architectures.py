@@ -113,6 +113,16 @@ def seeded(arch, types=("Q8_0",), layers=2, seed=1, **settings):
     return keys, tensors
 
 
+def unrounded(model):
+    """Turns Q8_0 weights into floats, because the other back end would round them again too."""
+    keys, tensors = model[0], dict(model[1])
+    for name, (kind, shape, data) in tensors.items():
+        if kind == TYPES["Q8_0"][0]:
+            values = [step * level for step, *levels in struct.iter_unpack("<e32b", data) for level in levels]
+            tensors[name] = 0, shape, struct.pack(f"<{len(values)}f", *values)
+    return keys, tensors
+
+
 def run(files, bodies, tensors="64MiB"):
     """Returns the finished command and the bodies of the answers. files is a model's keys and tensors, or its files."""
     if isinstance(files, tuple):
@@ -179,8 +189,8 @@ class OnTensors(unittest.TestCase):
             with self.subTest(arch, **settings):
                 model, prompts = seeded(arch, **settings), [prompt(300), prompt(9), prompt(70)]
                 bodies = [{"input": p} if "pooling_type" in settings else scoring(p) for p in prompts]
-                ours, theirs = self.answers(model, bodies), self.answers(model, bodies, None)
-                self.assertNotEqual(ours, theirs, "the model did not run on tensors")
+                self.assertIn("raise limits.tensors", run(model, bodies, "1MiB")[0].stderr, "it does not run on tensors")
+                ours, theirs = self.answers(model, bodies), self.answers(unrounded(model), bodies, None)
                 for got, want in zip(ours, theirs, strict=True):
                     self.assertLess(distance(numbers(got), numbers(want)), 0.06)
 
