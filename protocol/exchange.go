@@ -99,6 +99,10 @@ type Exchange struct {
 	// TensorRoom is how many bytes of its disk can keep a model between tasks; 0: it runs no program with tensors,
 	// whatever Meter says.
 	TensorRoom uint64 `msgpack:"T,omitempty"`
+	// CardMemory is how many bytes of tensors its graphics card can hold, and CardSpeed is the card's MatrixSpeed. Both
+	// are 0 unless the card has passed its self-test and may be used now.
+	CardMemory uint64 `msgpack:"C,omitempty"`
+	CardSpeed  uint32 `msgpack:"D,omitempty"`
 	// Widest is the most cores that one of the wanted attempts may use; 0: it runs no task with a task.Workspace.
 	Widest uint16 `msgpack:"W,omitempty"`
 	// RestMillis asks to skip routine calls for this long, because the machine is busy or paused. The reply says how much
