@@ -24,12 +24,13 @@ type Needs struct {
 	Strict  bool   // the program is an image with task.Image.Strict
 	App     string // a task.BOINCApp, which lets BOINC clients run the tasks whatever else they need
 	Regions []task.Region
+	Model   Model
 }
 
 // NeedsOf returns the needs of a level of a job.
 func NeedsOf(spec *task.JobSpec, level uint8) Needs {
 	n := Needs{
-		Meter: spec.MeterOf(level), Memory: spec.MemoryOf(level), Disk: spec.ImageDisk(level),
+		Meter: spec.MeterOf(level), Memory: spec.MemoryOf(level), Disk: spec.ImageDisk(level), Model: ModelOf(spec, level),
 		Stdin: level == 0 && spec.Stdin != "", Setup: level == 0 && spec.Setup != nil,
 	}
 	n.Image3 = n.Disk > 0 && spec.Image.Version3
@@ -81,6 +82,11 @@ func (n *Needs) Path(project string) string {
 	if n.App != "" {
 		q.Set("app", n.App)
 	}
+	for name, value := range n.Model.parameters() {
+		if *value > 0 {
+			q.Set(name, strconv.FormatUint(*value, 10))
+		}
+	}
 	for _, r := range n.Regions {
 		q.Add("region", string(r))
 	}
@@ -101,6 +107,13 @@ func ParseNeeds(q url.Values) (Needs, error) {
 	}
 	n := Needs{Meter: uint16(meter), Memory: memory, Cores: int(cores), Disk: disk, Stdin: q.Get("stdin") == "1", Setup: q.Get("setup") == "1", Image3: q.Get("image3") == "1", App: q.Get("app")}
 	n.Strict = q.Get("strict") == "1"
+	for name, value := range n.Model.parameters() {
+		number, err := queryNumber(q, name, 62)
+		if err != nil {
+			return Needs{}, err
+		}
+		*value = number
+	}
 	for _, name := range q["region"] {
 		r := task.Region(name)
 		if r == "" || r.Check() != nil {
@@ -131,6 +144,12 @@ type ReachView struct {
 	Unknown  int    `json:"unknown,omitempty"` // machines that have not told the current leader what they offer
 	Unable   Unable `json:"unable"`
 
+	// Seconds is how long the able machines would take for a model's tasks without other jobs, if they suffice. They have
+	// so many Cards that hold the model, and the others run it on so many Cores.
+	Seconds int `json:"seconds,omitempty"`
+	Cards   int `json:"cards,omitempty"`
+	Cores   int `json:"cores,omitempty"`
+
 	// AtMost is set if the able machines may include some outside the required regions. To protect volunteers' privacy,
 	// only whole countries with enough machines are counted.
 	AtMost bool `json:"at_most,omitempty"`
@@ -150,5 +169,6 @@ type Unable struct {
 	Cores   int `json:"cores,omitempty"`   // too few cores are offered
 	Consent int `json:"consent,omitempty"` // the project or its native programs are not allowed, or the system blocks them
 	Disk    int `json:"disk,omitempty"`    // there is no room for the image or the model, or the system blocks images
+	Speed   int `json:"speed,omitempty"`   // a model's task would take too long
 	Region  int `json:"region,omitempty"`
 }

@@ -129,7 +129,7 @@ func (pl *planner) assemble(ctx context.Context) (*Plan, error) {
 	if err := pl.planPrograms(ctx, p, runtime); err != nil {
 		return nil, err
 	}
-	if p.Spec.Setup.HasWorkspace() && pl.limitIsDefault("limits", "work") && pl.ChosenLimits.Work == 0 {
+	if p.Spec.Setup.HasWorkspace() && pl.choosesWork() {
 		p.Spec.Limits.Work = max(p.Spec.Limits.Work, pl.nativeWork())
 	}
 	if t := pl.Split.Table; t != nil {

@@ -36,6 +36,7 @@ type cost struct {
 	start, item   float64 // the work of starting a task, and of each item
 	output, files float64 // the bytes and the files that each item writes
 	room          float64 // how many items fit into a task's memory, or are known to stay within its limits
+	batch, enough float64 // for a model: the fewest items that a task should get, and the work that replaces longEnough
 }
 
 // partSize returns how many items each task gets. fit is how many have room in one.
@@ -68,7 +69,7 @@ func (c cost) size(items uint64, limits task.Limits) uint64 {
 	if c.item == 0 {
 		return divideUp(items, wantedTasks)
 	}
-	size := min(max(float64(items)/wantedTasks, leastStarts*c.start/c.item), max(mostStarts*c.start, longEnough)/c.item)
+	size := min(max(float64(items)/wantedTasks, leastStarts*c.start/c.item, c.batch), max(mostStarts*c.start, longEnough, c.enough)/c.item)
 	work := min(float64(limits.Work), float64(limits.Wall)*workPerMilli)
 	most := min((work-c.start)/c.item, float64(limits.Output)/c.output, task.MaxOutputFiles/c.files) / partMargin
 	most = min(most, c.room)

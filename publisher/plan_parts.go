@@ -103,7 +103,7 @@ func (pl *planner) planParts(ctx context.Context, p *Plan, requests *list) error
 		return err
 	}
 	if pl.needs != nil {
-		pl.limitTasks(&p.Spec.Limits, p.Spec.Part, requests.size())
+		pl.limitTasks(&p.Spec, min(p.Spec.Part, s.count), requests.size())
 	}
 	requests.perTask = uint32(p.Spec.Part)
 	return pl.planLines(ctx, p, requests, pl.counting(requests.size()))

@@ -77,7 +77,8 @@ func (pl *planner) tryRequests(ctx context.Context, p *Plan, lines *list, size i
 // checkRequests refuses what no task could answer, warns of bad requests, and sets the default limits on memory. To learn all
 // that, the runtime loads the model, or only its header if the model runs on tensors.
 func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) error {
-	if err := pl.models.CheckRequests(pl.body(ctx, lines)); err != nil {
+	verbose, err := pl.models.CheckRequests(pl.body(ctx, lines))
+	if err != nil {
 		return pl.Unreadable("program", pl.whole.name, err)
 	}
 	pl.tell("Loading the model")
@@ -106,5 +107,5 @@ func (pl *planner) checkRequests(ctx context.Context, p *Plan, lines *list) erro
 	case *limit < loaded.Memory:
 		return pl.Fail("limits.memory", "the model alone needs %s; raise the limit, or leave it to Sheaf", quantity.BytesText(loaded.Memory))
 	}
-	return pl.planTensors(&p.Spec.Limits, loaded)
+	return pl.planTensors(&p.Spec.Limits, loaded, verbose)
 }

@@ -94,6 +94,8 @@ type JobSpec struct {
 
 	// PublicFiles lists the programs and inputs of a private job that are public blobs, such as Sheaf's runtimes.
 	PublicFiles []Digest `msgpack:"F,omitempty" since:"5"`
+
+	Forecast Forecast `msgpack:"E,omitempty" since:"5"` // zero unless the job runs a language model on tensors
 }
 
 // InputBytes returns the size of the inputs that all tasks of level 0 share.

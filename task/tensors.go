@@ -11,6 +11,12 @@ const (
 // MaxTensors is the highest Limits.Tensors, in bytes.
 const MaxTensors = uint64(1) << 40
 
+// Forecast is what the planner expects of a job's tasks. It affects only which machines get them.
+type Forecast struct {
+	Work   uint64 `msgpack:"w,omitempty"` // of a task with JobSpec.Part requests
+	Packed uint64 `msgpack:"p,omitempty"` // bytes of Limits.Tensors that a card saves by keeping weights as they are stored
+}
+
 // UsesTensors reports whether a program with a meter may import the operations on tensors.
 func UsesTensors(meter uint16) bool { return meter == MeterTensors || meter == MeterFolderTensors }
 

@@ -178,7 +178,7 @@ func FuzzCheckRequests(f *testing.F) {
 	f.Add(`{"custom_id": "a"`)
 	f.Fuzz(func(t *testing.T, line string) {
 		line = strings.ReplaceAll(line, "\n", " ") + "\n"
-		if err := CheckRequests(strings.NewReader(line)); err != nil {
+		if _, err := CheckRequests(strings.NewReader(line)); err != nil {
 			t.Fatal(err)
 		}
 		var request map[string]any
@@ -186,7 +186,7 @@ func FuzzCheckRequests(f *testing.F) {
 			return
 		}
 		_, hasID := request["custom_id"].(string)
-		if err := CheckRequests(strings.NewReader(line + line)); hasID != (err != nil) {
+		if _, err := CheckRequests(strings.NewReader(line + line)); hasID != (err != nil) {
 			t.Errorf("the same line twice: %v", err)
 		}
 	})

@@ -2,6 +2,7 @@ package models
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -140,10 +141,12 @@ func chooseGGUF(rev revision, pattern string) ([]file, error) {
 }
 
 // CheckRequests refuses requests that share a custom_id. Other mistakes are left to the tasks, which answer with an error line.
-func CheckRequests(r io.Reader) error {
+// It also reports whether some request may ask for log-probabilities or embeddings, which make answers much larger.
+func CheckRequests(r io.Reader) (verbose bool, _ error) {
 	lines, seen := bufio.NewScanner(r), map[task.Digest]int{}
 	lines.Buffer(nil, indexing.MaxLineRange)
 	for n := 1; lines.Scan(); n++ {
+		verbose = verbose || bytes.Contains(lines.Bytes(), []byte("logprobs")) || bytes.Contains(lines.Bytes(), []byte("embeddings"))
 		var request map[string]json.RawMessage
 		var id *string
 		if json.Unmarshal(lines.Bytes(), &request) != nil || json.Unmarshal(request["custom_id"], &id) != nil || id == nil {
@@ -151,9 +154,9 @@ func CheckRequests(r io.Reader) error {
 		}
 		sum := task.Sum([]byte(*id)) // an id may be long
 		if first := seen[sum]; first > 0 {
-			return fmt.Errorf("lines %d and %d both have the custom_id %q; give each request its own", first, n, software.Clip(*id))
+			return false, fmt.Errorf("lines %d and %d both have the custom_id %q; give each request its own", first, n, software.Clip(*id))
 		}
 		seen[sum] = n
 	}
-	return lines.Err()
+	return verbose, lines.Err()
 }

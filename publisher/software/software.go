@@ -109,8 +109,8 @@ type Models struct {
 	Public []string // the digests that the public hub lists for their files; a local copy may have been changed
 
 	// These are set if the main program is a file of requests.
-	Engine        string                      // the path of the module that answers them
-	CheckRequests func(lines io.Reader) error // finds the mistakes that no single task can see
+	Engine        string                                        // the path of the module that answers them
+	CheckRequests func(lines io.Reader) (verbose bool, _ error) // finds the mistakes that no single task can see
 }
 
 // Has reports whether a model is among them.
