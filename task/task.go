@@ -338,7 +338,7 @@ func (r Reason) Sentence() string {
 	case ReasonCores:
 		return "The waiting tasks each need more cores than this machine offers; if it has more, raise its number of cores to help."
 	case ReasonTime:
-		return "The waiting tasks take longer than this machine has left; a longer allocation could run them."
+		return "The waiting tasks take longer than this machine has left, or than their job allows; a longer allocation or a faster machine could run them."
 	case ReasonNative:
 		return "The waiting tasks use native programs, which this machine does not allow for their projects; its owner can allow native programs for each project."
 	case ReasonPlatform:

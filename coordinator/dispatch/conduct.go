@@ -131,6 +131,20 @@ func (f *callers) served(c *contact, now task.Millis, picks int, idle bool) {
 	if idle && k.balance > 0 && c.reason != task.ReasonAllGiven { // else it is others that are needed
 		f.proven.note(c.host.ID, now)
 	}
+	cardWants := c.exchange.CardWant == nil || *c.exchange.CardWant > 0
+	mayRelieve := k.backed() && !k.inDebt() && (k.balance > 0 || !f.proven.other(c.host.ID, now)) // see restrain
+	if idle && picks == 0 && c.host.CardMemory > 0 && cardWants && mayRelieve {
+		f.idleCard = c.host
+	}
+}
+
+// IdleCard returns the latest host whose card found nothing to do, once for each such call, or else the zero Host.
+func (d *Dispatcher) IdleCard() schedule.Host {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	card := d.callers.idleCard
+	d.callers.idleCard = schedule.Host{}
+	return card
 }
 
 // Holding reports whether a machine has returned as many results as it holds tasks, and whether it holds far more.

@@ -256,6 +256,8 @@ func checkLimits(x *protocol.Exchange) error {
 		return protocol.Refuse(protocol.CodeTooLarge, "native programs are allowed for %d projects; the limit is 1024", len(x.Native))
 	case len(x.Apps) > protocol.MaxBOINCApps || len(x.GPUs) > protocol.MaxGPUs || slices.ContainsFunc(x.GPUs, func(g protocol.GPU) bool { return len(g.Apps) > protocol.MaxBOINCApps }):
 		return protocol.Refuse(protocol.CodeTooLarge, "the limit is %d applications for each of %d kinds of GPU", protocol.MaxBOINCApps, protocol.MaxGPUs)
+	case x.CardMemory > 1<<50 || x.CardMemory == 0 && x.CardSpeed > 0:
+		return protocol.Refuse(protocol.CodeInvalid, "a card cannot have %d bytes of memory", x.CardMemory)
 	case len(x.Native) > 0 && x.Facts.CPU == "":
 		return protocol.Refuse(protocol.CodeInvalid, "native programs are allowed, but the CPU class is missing")
 	}
@@ -292,7 +294,8 @@ func (d *Dispatcher) begin(c *contact) (repeated bool, answer state.Answer, err 
 			ID: id, Account: h.Account, Open: s.OpenCount(id), MayHold: protocol.MayHold(int(c.exchange.Facts.Cores)),
 			Memory: c.exchange.Facts.Memory, Allow: c.exchange.Allow, AllowAll: c.exchange.AllowAll,
 			Native: c.exchange.Native, Class: c.exchange.Facts.Class(), Prefer: c.exchange.Prefer, Referee: h.Referee,
-			Region: c.exchange.Facts.Region, Now: now, Meter: c.exchange.Meter, MatrixSpeed: c.exchange.MatrixSpeed,
+			Region: c.exchange.Facts.Region, Now: now, Meter: c.exchange.Meter,
+			Hardware:  protocol.Hardware{MatrixSpeed: c.exchange.MatrixSpeed, CardSpeed: c.exchange.CardSpeed, CardMemory: c.exchange.CardMemory},
 			ImageRoom: c.exchange.ImageRoom, Cores: int(c.exchange.Facts.Cores), Widest: int(c.exchange.Widest),
 			Apps: c.exchange.Apps, GPUs: c.exchange.GPUs, Strict: c.exchange.StrictImages, TensorRoom: c.exchange.TensorRoom,
 			Key: s.Account(h.Account).Key, Site: s.Cluster().Trusts(h.Account), Private: c.exchange.Private,

@@ -30,6 +30,7 @@ type callers struct {
 	tabsSince task.Millis // when silent ones were last forgotten
 
 	runTimes runTimes
+	idleCard schedule.Host // see Dispatcher.IdleCard
 }
 
 // lately is how long after its call a machine counts as there: one that has nothing to do calls every few seconds.

@@ -1,7 +1,9 @@
 package dispatch
 
 import (
+	"cmp"
 	"iter"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/coordinator/pinned"
 	"github.com/sheafgrid/sheaf/coordinator/schedule"
@@ -42,6 +44,10 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 	if needs.App != "" {
 		scratch = spec.Setup.Space().Scratch
 	}
+	var weights task.Digest
+	if needs.Model.Tensors > 0 && len(spec.Inputs) > 0 {
+		weights = slices.MaxFunc(spec.Inputs, func(a, b task.Input) int { return cmp.Compare(a.Size, b.Size) }).Blob
+	}
 	return schedule.JobFacts{
 		Project: j.Project, Owner: v.Project(j.Project).Owner, Class: v.Shares.ClassOf(j.Project), Burden: v.Shares.Burden(j.Project),
 		Running: j.State == state.JobRunning && !v.Work.AwaitsUpgrade(id), Waiting: v.WaitingCount(id) > 0,
@@ -50,7 +56,7 @@ func (v View) JobFacts(n task.JobNumber) schedule.JobFacts {
 		Meter: needs.Meter, Stdin: needs.Stdin, Memory: needs.Memory - scratch, Scratch: scratch, App: needs.App, Cores: needs.Cores, Regions: spec.Regions, Private: spec.Private,
 		Long: limits.Wall > task.Millis(v.Cluster().Policy.Lent)*60_000, Wall: limits.Wall, Reduces: st.Level > 0,
 		Disk: needs.Disk, Setup: needs.Setup, Image3: needs.Image3, Strict: needs.Strict, Sites: spec.Check.TrustedSites,
-		Used: used, Results: results, Further: further, Asked: j.Submitted, Due: due,
+		Used: used, Results: results, Further: further, Asked: j.Submitted, Due: due, Model: needs.Model, Weights: weights,
 	}
 }
 

@@ -22,7 +22,9 @@ const (
 func (f *JobFacts) multiplies() bool { return wasm.Multiplies(f.Meter) }
 
 // hasFaster reports whether a job multiplies matrices, and a much faster host than h helps with it.
-func (j *job) hasFaster(h *Host) bool { return j.multiplies() && j.fastest.outruns(h, stillHelps) }
+func (j *job) hasFaster(h *Host) bool {
+	return j.multiplies() && j.fastest.outruns(h, j.Model.Speed(h.Hardware), stillHelps)
+}
 
 // fastest is the fastest of the hosts that were met within some time.
 type fastest struct {
@@ -31,13 +33,13 @@ type fastest struct {
 	at    task.Millis
 }
 
-func (f *fastest) meet(h *Host, within task.Millis) {
-	if h.MatrixSpeed >= f.speed || h.ID == f.host || h.Now-f.at >= within {
-		*f = fastest{h.ID, h.MatrixSpeed, h.Now}
+func (f *fastest) meet(h *Host, speed uint32, within task.Millis) {
+	if speed >= f.speed || h.ID == f.host || h.Now-f.at >= within {
+		*f = fastest{h.ID, speed, h.Now}
 	}
 }
 
 // outruns reports whether it is another host than h, and much faster.
-func (f *fastest) outruns(h *Host, within task.Millis) bool {
-	return f.host != h.ID && h.Now-f.at < within && f.speed/muchFaster > h.MatrixSpeed
+func (f *fastest) outruns(h *Host, speed uint32, within task.Millis) bool {
+	return f.host != h.ID && h.Now-f.at < within && f.speed/muchFaster > speed
 }

@@ -11,7 +11,8 @@ import (
 // callAt has a host of some speed ask for tasks, some seconds later. One without a speed has an old client.
 func (c *crowd) callAt(speed uint32, want int, seconds task.Millis) ([]Pick, task.Reason) {
 	c.now += seconds * 1000
-	h := Host{ID: task.HostID(speed + 1), Account: task.AccountID(speed + 1), MayHold: 1000, AllowAll: true, Region: "DE", Now: c.now, MatrixSpeed: speed}
+	h := Host{ID: task.HostID(speed + 1), Account: task.AccountID(speed + 1), MayHold: 1000, AllowAll: true, Region: "DE", Now: c.now}
+	h.MatrixSpeed = speed
 	if speed > 0 {
 		h.Meter = wasm.NewestMeter
 	}

@@ -36,6 +36,8 @@ type Overlay struct {
 
 	fastestIdle fastest // of the hosts that got less than they asked for
 
+	weights map[task.HostID]task.Digest // of each host's latest task with tensors
+
 	contacts uint64           // how many hosts have asked
 	changed  []task.JobNumber // room for what the view says
 	// Of the host that is asking: jobs that have nothing for it, and projects that it leaves to others.
@@ -98,7 +100,7 @@ func NewOverlay() *Overlay {
 		stages: map[task.StageID]*stagePicks{}, hosts: map[task.HostID]int{},
 		jobs: map[task.JobNumber]*job{}, projects: map[task.ProjectID]*project{},
 		areas: map[string]*area{}, in: map[task.Region][]*area{}, idle: map[task.Region]task.Millis{},
-		native: platforms{of: map[task.Platform]int{}}, shares: newShares(),
+		native: platforms{of: map[task.Platform]int{}}, shares: newShares(), weights: map[task.HostID]task.Digest{},
 	}
 }
 
@@ -142,6 +144,9 @@ func (o *Overlay) add(p Pick, j *job, h *Host) {
 	}
 	x.pending++
 	o.hosts[h.ID]++
+	if j.Model.Tensors > 0 {
+		o.weights[h.ID] = j.Weights
+	}
 	o.file(j)
 }
 

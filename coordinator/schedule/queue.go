@@ -28,6 +28,7 @@ type job struct {
 	visit   visit
 	fastest fastest                // of the hosts that took its tasks
 	left    map[uint64]task.Millis // tasks that wait for hosts of other countries, since when
+	since   task.Millis            // when a host first found that it has something to give again
 	aside   bool                   // it has nothing for the host that is asking
 	// Nothing of what waits is left beside what was picked. It is looked at again when something of the job changes.
 	empty   bool
@@ -146,6 +147,9 @@ func (o *Overlay) file(j *job) {
 	o.charge(j)
 	o.countWaiting(j)
 	q := j.gives()
+	if q == nowhere {
+		j.since = 0
+	}
 	if j.aside {
 		q = nowhere
 	}

@@ -161,7 +161,7 @@ func (c *contact) leaves(h *area) task.Reason {
 	case c.host.Now-h.since >= patience:
 	case elsewhere && slices.ContainsFunc(h.regions.Prefer, idleIn):
 		return task.ReasonRegion
-	case h.multiplies && c.overlay.fastestIdle.at < h.since && c.overlay.fastestIdle.outruns(&c.host, patience):
+	case h.multiplies && c.overlay.fastestIdle.at < h.since && c.overlay.fastestIdle.outruns(&c.host, c.host.MatrixSpeed, patience):
 		return task.ReasonFaster
 	}
 	return task.ReasonNone
@@ -169,7 +169,7 @@ func (c *contact) leaves(h *area) task.Reason {
 
 // idles notes that the host got less than it asked for.
 func (c *contact) idles() {
-	c.overlay.fastestIdle.meet(&c.host, patience)
+	c.overlay.fastestIdle.meet(&c.host, c.host.MatrixSpeed, patience)
 	idle := c.overlay.idle
 	if len(idle) >= maxIdle {
 		clear(idle)

@@ -91,6 +91,7 @@ func begin(v View, o *Overlay, h Host, rnd func(n uint64) uint64) *contact {
 	o.catchUp(v)
 	o.contacts++
 	c := &contact{view: v, overlay: o, host: h, memory: cmp.Or(h.Memory, math.MaxUint64), rnd: rnd, reason: task.ReasonNoJobs}
+	c.memory = max(c.memory, h.Memory+2*h.CardMemory) // see protocol.Model.Card
 	if h.Referee == 0 {
 		c.abroad = o.latest.meet(h.Region.Country(), h.Now)
 		c.keptFree = h.AllowAll && o.shares.keeps(h.ID)
@@ -118,9 +119,9 @@ type contact struct {
 	keptFree  bool // the host is kept for a class without work, and takes nothing long
 	freesCore bool // a task of unknown length waits for one of the host's cores (pickInTime)
 	// What it left to others is there for it again (helpers.go).
-	returned  bool
-	onlyShort bool // see short
-	reason    task.Reason
+	returned bool
+	suits    func(*job) bool // see only
+	reason   task.Reason
 }
 
 // findAllowed finds the projects whose WebAssembly the host allows by name.
@@ -161,7 +162,8 @@ func (c *contact) findAllowed() {
 func (c *contact) picks(n int) []Pick {
 	o := c.overlay
 	picks, n := c.forGPUs(n)
-	picks = c.take(c.short(c.preferred(picks, n), n), n)
+	picks = c.models(c.preferred(picks, n), n)
+	picks = c.take(c.short(picks, n), n)
 	if len(o.yielded) > 0 {
 		c.takeBack()
 		c.wasted = min(c.wasted, maxWasted/2)
@@ -192,10 +194,15 @@ func (c *contact) short(picks []Pick, n int) []Pick {
 	if c.host.Reach == 0 {
 		return picks
 	}
-	c.onlyShort = true
+	return c.only(picks, n, func(j *job) bool { return j.within(c.host.Reach) })
+}
+
+// only is take for the jobs that suit the host, among a limited number.
+func (c *contact) only(picks []Pick, n int, suits func(*job) bool) []Pick {
+	c.suits = suits
 	picks = c.take(picks, n)
 	c.overlay.endAside()
-	c.onlyShort, c.wasted = false, 0
+	c.suits, c.wasted = nil, 0
 	return picks
 }
 
@@ -214,7 +221,7 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 	o := c.overlay
 	var j *job
 	run := 0 // further tasks that it may give in a row
-	for c.count(picks) < n && (!c.onlyShort || c.wasted < maxWasted) {
+	for c.count(picks) < n && (c.suits == nil || c.wasted < maxWasted) {
 		if run == 0 || j.gives() == nowhere {
 			j = c.next()
 			if j == nil {
@@ -242,8 +249,12 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 			why = task.ReasonBrowser
 		case len(c.host.Unreadable) > 0 && c.host.Now < c.host.Unreadable[j.Stage]:
 			why = task.ReasonOverloaded
-		case c.onlyShort && !j.within(c.host.Reach):
+		case c.suits != nil && !c.suits(j):
 			why = task.ReasonInFlight
+		case j.Model.TooSlow(c.host.Hardware):
+			why = task.ReasonTime
+		case j.Model.Tensors > 0 && c.standsBack(j):
+			why = task.ReasonFaster
 		case c.passes(j):
 			why = task.ReasonPower
 		case !c.keptFree || !j.Long:
@@ -267,7 +278,7 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 			j.project.helpers = &helpers{}
 		}
 		j.project.helpers.add(c.host.Account)
-		j.fastest.meet(&c.host, stillHelps)
+		j.fastest.meet(&c.host, j.Model.Speed(c.host.Hardware), stillHelps)
 		j.visit.room--
 		if !c.host.RunsApps() {
 			c.moreCores += max(j.Cores-1, 0)
@@ -292,7 +303,7 @@ func (c *contact) unable(j *job) task.Reason {
 		if j.Scratch+j.Disk > c.host.ImageRoom {
 			return task.ReasonImage
 		}
-	case j.Memory+j.Scratch > c.memory:
+	case c.host.Memory > 0 && j.Model.Beside(c.host.Hardware, j.Memory+j.Scratch) > c.host.Memory:
 		return task.ReasonMemory
 	case j.clientNeeded() > c.host.Meter, j.Cores > 0 && c.host.Widest == 0, j.Strict && !c.host.Strict:
 		return task.ReasonOutdated

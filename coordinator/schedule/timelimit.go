@@ -23,9 +23,12 @@ const (
 
 // duration estimates how long a job's tasks take, or returns 0. The wall-clock timeout is no estimate, because it is
 // usually far too long.
-func (j *job) duration(limit *TimeLimit) task.Millis {
-	if measured := limit.Measured(j.Stage); measured > 0 {
+func (j *job) duration(h *Host) task.Millis {
+	if measured := h.Limit.Measured(j.Stage); measured > 0 {
 		return min(measured, j.Wall)
+	}
+	if j.Model.Work > 0 {
+		return j.Model.Takes(h.Hardware)
 	}
 	if j.Results == 0 || j.Reduces { // the job's results so far are those of another program
 		return 0
@@ -45,7 +48,7 @@ func (c *contact) pickInTime(j *job, picked int) (Pick, task.Reason) {
 	if limit == nil {
 		return c.pickFrom(j)
 	}
-	takes, ahead := j.duration(limit), task.Millis((c.host.Open+picked)/max(limit.Cores, 1))
+	takes, ahead := j.duration(&c.host), task.Millis((c.host.Open+picked)/max(limit.Cores, 1))
 	switch {
 	case takes > limit.Left:
 		limit.Skipped(j.Stage, takes)

@@ -108,43 +108,47 @@ type JobFacts struct {
 	Further uint64 // results of which it is not known yet what they took
 	// When a job that has slack was submitted, and when it is to be done; 0: it has none.
 	Asked, Due task.Millis
+
+	Model   protocol.Model
+	Weights task.Digest // names the model: the largest input of tasks with tensors
 }
 
 // Host is who asks.
 type Host struct {
-	ID          task.HostID
-	Account     task.AccountID
-	Key         task.Key // its account's
-	Site        bool     // that account is a trusted site
-	Private     bool     // its client can download the files of private jobs
-	Machine     uint64   // which machine of a trusted site it runs on; 0 for other accounts
-	Open        int      // attempts it holds
-	MayHold     int      // attempts it may hold
-	Memory      uint64   // bytes it offers to one task; 0: not said
-	Cores       int      // that it offers in all
-	Widest      int      // see protocol.Exchange
-	Allow       []string // projects that its owner allows
-	AllowAll    bool     // all projects, but no native program
-	Native      []string // projects whose native programs its owner allows
-	Late        []Pick   // tasks that it still computes, though others may have them
-	Rank        Rank
-	Reach       uint64                       // credits of a task that it will probably stay for; such come first. 0: it stays for any
-	Unfit       []task.StageID               // whose tasks it gives back
-	Unreadable  map[task.StageID]task.Millis // stages whose index is lost, and until when they are passed over
-	Limit       *TimeLimit                   // nil if it has none
-	Apps        []string                     // see protocol.Exchange
-	GPUs        []protocol.GPU
-	Class       task.Class
-	Prefer      []protocol.Preference // of these projects first; they must be allowed, too
-	Region      task.Region           // where its owner says that it is
-	Now         task.Millis           // when it asks, in cluster time
-	Referee     task.ProjectID        // it settles the disputes of this project, and does nothing else; 0: a volunteer's
-	Place       int                   // of View.Power, from 1 on, whose power it takes; 0: that is not known
-	Meter       uint16                // the newest version that its client knows; 0: the first
-	MatrixSpeed uint32                // as it says itself, in GOP/s
-	ImageRoom   uint64                // bytes of its disk that an image may take
-	TensorRoom  uint64                // see protocol.Exchange
-	Strict      bool                  // its client knows task.Image.Strict
+	ID         task.HostID
+	Account    task.AccountID
+	Key        task.Key // its account's
+	Site       bool     // that account is a trusted site
+	Private    bool     // its client can download the files of private jobs
+	Machine    uint64   // which machine of a trusted site it runs on; 0 for other accounts
+	Open       int      // attempts it holds
+	MayHold    int      // attempts it may hold
+	Memory     uint64   // bytes it offers to one task; 0: not said
+	Cores      int      // that it offers in all
+	Widest     int      // see protocol.Exchange
+	Allow      []string // projects that its owner allows
+	AllowAll   bool     // all projects, but no native program
+	Native     []string // projects whose native programs its owner allows
+	Late       []Pick   // tasks that it still computes, though others may have them
+	Rank       Rank
+	Reach      uint64                       // credits of a task that it will probably stay for; such come first. 0: it stays for any
+	Unfit      []task.StageID               // whose tasks it gives back
+	Unreadable map[task.StageID]task.Millis // stages whose index is lost, and until when they are passed over
+	Limit      *TimeLimit                   // nil if it has none
+	Apps       []string                     // see protocol.Exchange
+	GPUs       []protocol.GPU
+	Class      task.Class
+	Prefer     []protocol.Preference // of these projects first; they must be allowed, too
+	Region     task.Region           // where its owner says that it is
+	Now        task.Millis           // when it asks, in cluster time
+	Referee    task.ProjectID        // it settles the disputes of this project, and does nothing else; 0: a volunteer's
+	Place      int                   // of View.Power, from 1 on, whose power it takes; 0: that is not known
+	Meter      uint16                // the newest version that its client knows; 0: the first
+	ImageRoom  uint64                // bytes of its disk that an image may take
+	TensorRoom uint64                // see protocol.Exchange
+	Strict     bool                  // its client knows task.Image.Strict
+
+	protocol.Hardware
 }
 
 // Voter returns who the host votes as, in jobs that do or do not ask for trusted sites.

@@ -1,9 +1,12 @@
 package sweep
 
 import (
+	"cmp"
 	"context"
 
+	"github.com/sheafgrid/sheaf/coordinator/dispatch"
 	"github.com/sheafgrid/sheaf/coordinator/state"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -11,7 +14,8 @@ import (
 //   - theirs does not call any more;
 //   - or they have been out for tenfold what their like took, and ten seconds: that leaves room for
 //     a queue on the machine, and for one that is a few times slower;
-//   - or for threefold, where their machine holds more tasks than it has ever returned.
+//   - or for threefold, where their machine holds more tasks than it has ever returned;
+//   - or for threefold what an idle card would take. It relieves one at a time, or else CPUs would get the others.
 //
 // Where such machines hold many tasks and none has a result, nobody knows what their like takes. Then a sample goes out
 // once more, to find out. Of a machine that holds far more it grows with time: those who got it may be its like.
@@ -32,6 +36,7 @@ type waited struct {
 	id        task.AttemptID
 	host      task.HostID
 	out, like task.Millis // how long it has been out, and what its like took; 0: that is not known
+	onCard    task.Millis // what the idle card would take; 0: it cannot have the task
 	index     uint32
 	unknown   bool // its like is not, many are out, and its task was not overtaken before
 }
@@ -52,6 +57,7 @@ func (s *Sweeper) overtake(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	c := &state.Overtake{}
+	cardIsFree := true
 	for _, w := range s.waitedFor() {
 		if !s.callers.Relieved(w.host) || len(c.Attempts) == maxPerCommand {
 			continue
@@ -61,6 +67,8 @@ func (s *Sweeper) overtake(ctx context.Context) (bool, error) {
 		case silent, !backed && w.inSample(greedy):
 		case w.longerThan(tenfold), w.longerThan(threefold) && !backed:
 			s.callers.Overdue(w.host)
+		case cardIsFree && w.onCard > 0 && w.out > aWhile+threefold*w.onCard:
+			cardIsFree = false
 		default:
 			continue
 		}
@@ -74,15 +82,23 @@ func (s *Sweeper) overtake(ctx context.Context) (bool, error) {
 
 // waitedFor finds the attempts that have been out for a while, in levels that have nothing else to hand out.
 func (s *Sweeper) waitedFor() (all []waited) {
-	now := s.node.Now()
+	now, card := s.node.Now(), s.callers.IdleCard()
 	s.node.View(func(st *state.State) {
 		ending := st.Ending()
 		for k, left := 0, atATime; k < len(ending) && left > 0; k++ {
 			s.turn++
-			left -= st.Out(ending[s.turn%len(ending)], left, func(id task.AttemptID, a *state.Attempt, like task.Millis) {
+			stage := ending[s.turn%len(ending)]
+			facts := dispatch.View{State: st}.JobFacts(st.JobOf(stage))
+			onCard := card.CardTakes(facts, st.Project(facts.Project).Name)
+			left -= st.Out(stage, left, func(id task.AttemptID, a *state.Attempt, like task.Millis) {
 				if out := now - st.Given(a); out > aWhile && st.Work.MayOvertake(a) {
 					unknown := like == 0 && st.StageOpen(a.Stage) > manyOut && !st.LossesAt(a.Stage, uint64(a.Index)).Overtaken
-					all = append(all, waited{id, a.Host, out, like, a.Index, unknown})
+					like = cmp.Or(facts.Model.Takes(protocol.Hardware{}), like)
+					w := waited{id, a.Host, out, like, onCard, a.Index, unknown}
+					if onCard > 0 && st.Work.Taken(stage, uint64(a.Index), card.ID, card.Voter(true)) {
+						w.onCard = 0
+					}
+					all = append(all, w)
 				}
 			})
 		}

@@ -60,7 +60,9 @@ func (c *Census) markDeserted(v *state.State, n task.JobNumber, out *protocol.Jo
 	switch {
 	case unable.Cores > 0:
 		out.WaitsFor, out.Helps = fmt.Sprintf(others+"offer fewer than the %d cores that each needs.", needs.Cores), moreCores
-	case st.Begun() < st.Count && v.StageOpen(id) == 0: // waitsFor has listed what the job needs
+	case unable.Speed > 0:
+		out.WaitsFor, out.Helps = others+"are too slow for them.", "Resubmitting with a smaller chunksize or a longer limits.wall, or volunteers with graphics cards."
+	case st.Begun() < st.Count && v.StageOpen(id) == 0 && needs.Model.Tensors == 0: // waitsFor has listed what the job needs
 	case unable.Memory > 0:
 		out.WaitsFor = fmt.Sprintf(others+"offer less than the %s of memory that each needs.", mebibytes(needs.Memory))
 	case unable.Disk > 0:

@@ -142,7 +142,8 @@ func waitsFor(v *state.State, n task.JobNumber, owner bool, there *Census) (why,
 // lacks explains why the fleet cannot complete a level of a job. It returns empty strings if the fleet can.
 func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, helps string) {
 	memory, native, check := spec.MemoryOf(level), task.PlatformOf(spec.MeterOf(level)), spec.CheckOf(level)
-	if spec.BOINCOf(level) != nil { // its clients keep scratch files on disk
+	memory -= spec.LimitsOf(level).Tensors // a card may hold them, which only markDeserted knows
+	if spec.BOINCOf(level) != nil {        // its clients keep scratch files on disk
 		memory = spec.Limits.Memory
 	}
 	accounts, roomy := len(there.accounts), there.roomy(memory)
@@ -157,10 +158,6 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 	if proved {
 		quorum, needs = 2, "another account to check its proof"
 	}
-	smaller := "a lower limits.memory"
-	if spec.LimitsOf(level).Tensors > 0 {
-		smaller = "a smaller model or a lower limits.tensors"
-	}
 	switch {
 	case accounts == 0 && there.retired:
 		return "All volunteers' machines have left, or their batch allocations have ended.", join
@@ -173,7 +170,7 @@ func lacks(spec *task.JobSpec, level uint8, there *Census, join string) (why, he
 			"More volunteer accounts, or resubmitting with a lower check.replicate."
 	case roomy < quorum:
 		return fmt.Sprintf("Each task needs %s of memory and %s; %d of the accounts can offer that much memory (the others offer up to %s).", mebibytes(memory), needs, roomy, mebibytes(there.below(memory))),
-			"Resubmitting with " + smaller + ", or volunteers who offer more memory (sheaf client --memory)."
+			"Resubmitting with a lower limits.memory, or volunteers who offer more memory (sheaf client --memory)."
 	case spec.MeterOf(level) == task.MeterPinnedAMD64 && there.pinnable < quorum:
 		return fmt.Sprintf("Each task needs %s with Linux and a CPU of x86-64 level 3 (AVX2), but the cluster has only %d.", needs, there.pinnable), join
 	case native.Native() && !spec.AnyClass(level) && checkers < quorum:

@@ -203,6 +203,7 @@ type Host struct {
 	Trail     func(t *task.Task) task.Trail // of the states that it keeps; nil: none
 	Kept      []task.AttemptID              // that it has states of
 	Widest    uint16                        // see protocol.Exchange
+	Hardware  protocol.Hardware             // with a MatrixSpeed, it takes tasks with tensors
 	Acked     []Acked                       // reports that a coordinator acknowledged as accepted
 	held      []protocol.Attempt
 	spent     uint64
@@ -252,6 +253,10 @@ func (h *Host) Prepare(want int) (*protocol.Envelope, []protocol.Attempt) {
 	h.c.TB.Helper()
 	x := protocol.Exchange{Aside: h.Aside, Want: uint16(want), AllowAll: true, Native: h.Native, Prefer: h.Prefer, Facts: h.Facts, Kept: h.Kept, Compiling: h.Compiling}
 	x.Brief = true
+	if w := h.Hardware; w.MatrixSpeed > 0 {
+		x.MatrixSpeed, x.CardSpeed, x.CardMemory = w.MatrixSpeed, w.CardSpeed, w.CardMemory
+		x.TensorRoom = 1 << 40
+	}
 	if len(h.Native) > 0 {
 		x.Meter, x.ImageRoom, x.Widest = task.ImageSupport, h.ImageRoom, h.Widest
 		x.StrictImages = true
@@ -380,6 +385,8 @@ func (c *Cluster) NewPublisher(n int, programs ...[]byte) *Publisher {
 			meter = m
 		} else if m, err := image.Meter(program); err == nil {
 			meter = m
+		} else if bytes.Contains(program, []byte("tensors_v1")) {
+			meter = task.MeterTensors
 		}
 		p.Do(protocol.PurposePublish, protocol.Publish{
 			Project: p.Project, App: app, Program: digest, Meter: meter,
