@@ -109,7 +109,7 @@ var operations = []operation{
 	{route: "GET /v1/days", summary: "Who had how much on each of the last days", answer: protocol.DaysView{}},
 	{route: "GET /v1/waits", summary: "How long jobs wait for their first result, and how many forecasts and agreements held", answer: protocol.WaitsView{}},
 	{route: "GET /v1/quote/{project}/{credit}/{memory}/{meter}", summary: "What is known of a job before its submission: its class, prices, share, wait, who could run it, and how long it will run", answer: protocol.QuoteView{}, signed: byPublisher, anyone: true},
-	{route: "GET /v1/reach/{project}", summary: "How many recently seen machines may run a job, and why the others cannot", answer: protocol.ReachView{}, query: []string{"meter", "memory", "disk", "stdin", "setup", "image3", "strict", "cores", "app", "region"}, signed: byPublisher},
+	{route: "GET /v1/reach/{project}", summary: "How many recently seen machines may run a job, and why the others cannot", answer: protocol.ReachView{}, query: []string{"meter", "memory", "disk", "stdin", "setup", "image3", "strict", "cores", "app", "region", "tensors", "card", "work", "millis", "tasks", "runs"}, signed: byPublisher},
 	{route: "GET /v1/log/checkpoint", summary: "Size and root of the public log, signed (c2sp.org/tlog-checkpoint)", answer: text},
 	{route: "GET /v1/log/key", summary: "The key that signs the public log", answer: text},
 	{route: "GET /v1/log/keys/{epoch}", summary: "The number of the log's entry that has the key of an epoch of lots", answer: text},

@@ -38,7 +38,11 @@ func (f *Fleet) admit(now task.Millis) bool {
 func (f *Fleet) count(project string, needs *protocol.Needs, now task.Millis) protocol.ReachView {
 	offers := f.recent(now)
 	v := protocol.ReachView{Machines: len(offers)}
-	countVoters(&v, f.sift(&v, offers, project, needs), task.PlatformOf(needs.Meter).Native() && needs.App == "")
+	able := f.sift(&v, offers, project, needs)
+	if needs.Model.Runs > 0 && !v.AtMost {
+		forecast(&v, able, needs)
+	}
+	countVoters(&v, able, task.PlatformOf(needs.Meter).Native() && needs.App == "")
 	return v
 }
 
@@ -62,7 +66,7 @@ func (f *Fleet) sift(v *protocol.ReachView, offers []*offer, project string, nee
 			v.Unable.Consent++
 		case o.outdated || o.meter < client || needs.Cores > 0 && o.cores == 0 || needs.Strict && !o.strict || tensors && o.tensorRoom == 0:
 			v.Unable.Client++
-		case o.memory != 0 && o.memory < needs.Memory:
+		case o.memory != 0 && o.memory < needs.Model.Beside(o.hardware, needs.Memory):
 			v.Unable.Memory++
 		case o.cores < needs.Cores:
 			v.Unable.Cores++
@@ -70,6 +74,8 @@ func (f *Fleet) sift(v *protocol.ReachView, offers []*offer, project string, nee
 			v.Unable.Consent++
 		case tensors && o.tensorRoom < disk, !tensors && o.imageRoom < disk: // machines report room for images only once they allow native programs
 			v.Unable.Disk++
+		case needs.Model.TooSlow(o.hardware):
+			v.Unable.Speed++
 		default:
 			able = append(able, o)
 		}

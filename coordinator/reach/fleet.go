@@ -57,7 +57,9 @@ type traits struct {
 	class      task.Class
 	country    task.Region
 	memory     uint64 // 0 if the machine does not say
-	cores      int    // 0 if it runs no task with a workspace
+	hardware   protocol.Hardware
+	allCores   int
+	cores      int // 0 if it runs no task with a workspace
 	imageRoom  uint64
 	tensorRoom uint64
 	grantSum   uint64 // detects changed permissions without an allocation
@@ -105,7 +107,7 @@ func (f *Fleet) Note(h *schedule.Host, outdated bool) {
 	}
 	t := traits{
 		class: h.Class, country: h.Region.Country(), memory: h.Memory, imageRoom: h.ImageRoom, tensorRoom: h.TensorRoom,
-		voter: h.Voter(true), meter: h.Meter, allowAll: h.AllowAll, outdated: outdated, strict: h.Strict,
+		voter: h.Voter(true), meter: h.Meter, allowAll: h.AllowAll, outdated: outdated, strict: h.Strict, hardware: h.Hardware, allCores: max(h.Cores, 1),
 	}
 	if h.Widest > 0 {
 		t.cores = max(h.Cores, 1)
@@ -180,7 +182,7 @@ func (f *Fleet) Declines(host task.HostID, s *state.Stall) bool {
 	if s.App != nil && o.allows(f.grant(s.Project+"/"+s.App.Name, true), true) {
 		return false
 	}
-	return o.outdated || o.memory != 0 && o.memory < s.Memory || !o.allows(f.grant(s.Project, s.Native), s.Native)
+	return o.outdated || o.memory != 0 && o.memory+2*o.hardware.CardMemory < s.Memory || !o.allows(f.grant(s.Project, s.Native), s.Native)
 }
 
 // Reset forgets all offers. A new leader calls it, since machines may have told other leaders of changes.

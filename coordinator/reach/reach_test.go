@@ -136,7 +136,7 @@ func TestUnchangedOfferDoesNotAllocate(t *testing.T) {
 }
 
 func FuzzQuery(f *testing.F) {
-	for _, query := range []string{"", "meter=263&memory=1&disk=5&stdin=1&setup=1&region=DE-BY", "meter=65536", "disk=-1", "region="} {
+	for _, query := range []string{"", "meter=263&memory=1&disk=5&stdin=1&setup=1&region=DE-BY", "meter=65536", "disk=-1", "region=", "memory=9&tensors=10&card=5&work=7&millis=1&tasks=2&runs=3"} {
 		f.Add(query)
 	}
 	f.Fuzz(func(t *testing.T, query string) {

@@ -5,12 +5,14 @@ import (
 	"context"
 	"crypto/ed25519"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -46,6 +48,10 @@ func (a *Account) Reach(ctx context.Context, project string, jobs ...*task.JobSp
 		}
 		for level := uint8(0); level == 0 || level == 1 && job.Reduce != nil; level++ {
 			needs := protocol.NeedsOf(job, level)
+			if m := &needs.Model; m.Work > 0 && len(jobs) == 1 {
+				m.Tasks = job.Count(0)
+				m.Runs = uint64(math.Ceil(float64(m.Tasks) * publisher.Executions(job.Check, m.Tasks)))
+			}
 			path := needs.Path(project)
 			if _, asked := answers[path]; !asked {
 				var view protocol.ReachView
@@ -106,11 +112,28 @@ func (r *Reach) shortfall() int { return max(r.Needed-r.checkers, 0) }
 // TooFew reports whether the job will have to wait for more volunteers, even if all uncounted machines may run it.
 func (r *Reach) TooFew() bool { return r.shortfall() > r.Unknown }
 
+// TooSmall returns an error if the cluster has machines, but none of them could hold a model. r may be nil.
+func (r *Reach) TooSmall() error {
+	if r == nil || r.Unable.Memory+r.Unable.Disk == 0 || r.Unable.Memory+r.Unable.Disk+r.Unable.Client < r.Machines {
+		return nil
+	}
+	return fmt.Errorf("the model fits none of the cluster's recently seen machines:\n%s\nUse a smaller model, or add --yes to wait for larger machines", strings.Join(r.obstacles(), "\n"))
+}
+
+// forecast returns a line that says how long a model's tasks take, if that is known.
+func (r *Reach) forecast() string {
+	if r.Seconds == 0 || !r.Enough {
+		return ""
+	}
+	return fmt.Sprintf("\nOn %s and %s, the job takes about %s, if they have the model and no other jobs.",
+		terminal.Plural(r.Cards, "graphics card"), terminal.Plural(r.Cores, "CPU core"), terminal.MillisText(uint64(r.Seconds)*1000))
+}
+
 // Text describes the reach in a few lines, or in one if all is well.
 func (r *Reach) Text() string {
 	lines := []string{r.summary()}
 	if r.Enough && r.Able == r.Machines && !r.needsSites {
-		return lines[0] + " That is enough for its checks."
+		return lines[0] + " That is enough for its checks." + r.forecast()
 	}
 	lines = append(lines, r.obstacles()...)
 	if r.AtMost {
@@ -120,7 +143,7 @@ func (r *Reach) Text() string {
 	if !r.Enough || r.Unable.Consent > 0 {
 		lines = append(lines, "Once the job is submitted, invite volunteers with this link: "+r.Link)
 	}
-	return strings.Join(lines, "\n")
+	return strings.Join(lines, "\n") + r.forecast()
 }
 
 func (r *Reach) summary() string {
@@ -163,6 +186,7 @@ func (r *Reach) obstacles() (lines []string) {
 	add(r.Unable.Memory, "offers", "offer", "less than "+quantity.BytesText(r.needs.Memory)+" of memory per task (limits.memory, plus any "+moreMemory+")")
 	add(r.Unable.Cores, "offers", "offer", fmt.Sprintf("fewer than %d cores (limits.cores)", r.needs.Cores))
 	add(r.Unable.Disk, "lacks", "lack", quantity.BytesText(r.needs.Disk)+" of disk space for "+diskUse)
+	add(r.Unable.Speed, "is", "are", "too slow for tasks of this size (chunksize, limits.wall)")
 	add(r.Unable.Region, "is", "are", "outside the required regions (regions.require)")
 	add(r.Unknown, "has", "have", "not reported to the cluster's current leader yet")
 	return lines
