@@ -79,6 +79,9 @@ type JobFile struct {
 
 	Models []string // pretrained models, as NAME[@REVISION][:FILE]
 
+	// Fits may refuse a language model for its size. It gets a lower bound before the model is read, and then the job.
+	Fits func(*task.JobSpec) error
+
 	Requirements software.Requirements
 	Environments software.EnvironmentTools // for building an environment; the caller sets it
 	ChosenLimits task.Limits               // where not zero, the caller has set that limit, so an environment's default does not apply

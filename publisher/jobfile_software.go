@@ -16,7 +16,7 @@ func (f *JobFile) job() *software.Job {
 		Env:  f.Env, Mkdir: f.Mkdir, NoDirs: f.noDirs, Grid: f.Split.Grid, Values: f.values(), Tasks: f.taskWords, Calls: f.ChunkSize != 0,
 		SplitInputs: slices.DeleteFunc(f.splitPaths(), func(path string) bool { return path == "" }), InheritsInputs: f.InheritsInputs, OtherInputs: f.OtherInputs,
 		Image: f.Image, ImageVersion: f.ImageVersion, Models: f.Models, Packages: f.Packages, Runtime: f.Runtime, Python: f.Python,
-		Requirements: f.Requirements, Environments: f.Environments,
+		Requirements: f.Requirements, Environments: f.Environments, Fits: f.Fits,
 	}
 	if r := f.Reduce; r != nil {
 		j.Reduce = software.Program{Key: "reduce.program", Name: r.Program, Command: r.Command, Args: r.Args, Inputs: r.Inputs}

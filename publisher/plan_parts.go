@@ -105,6 +105,11 @@ func (pl *planner) planParts(ctx context.Context, p *Plan, requests *list) error
 	if pl.needs != nil {
 		pl.limitTasks(&p.Spec, min(p.Spec.Part, s.count), requests.size())
 	}
+	if pl.Fits != nil {
+		if err := pl.Fits(&p.Spec); err != nil {
+			return pl.Fail("models", "%w", err)
+		}
+	}
 	requests.perTask = uint32(p.Spec.Part)
 	return pl.planLines(ctx, p, requests, pl.counting(requests.size()))
 }

@@ -56,6 +56,8 @@ type Store struct {
 	Work            string // Sheaf's own directory, which remembers what the hub has said
 	Upgrade         bool   // ask the hub again
 
+	Fits func(size int64) error // may refuse a model's files before they are downloaded; may be nil
+
 	Progress func(step string, done, total int) // may be nil
 }
 
@@ -111,6 +113,9 @@ func (s *Store) fetch(ctx context.Context, ref Ref, choose func(revision) ([]fil
 	}
 	rev := all
 	rev.Files, err = choose(all)
+	if err := s.admit(rev.Files...); err != nil {
+		return rev, err
+	}
 	for _, f := range rev.Files {
 		local := filepath.Join(s.Cache, rev.path(ref, f))
 		if info, err := os.Stat(local); err != nil || info.Size() != f.Size {
@@ -124,6 +129,17 @@ func (s *Store) fetch(ctx context.Context, ref Ref, choose func(revision) ([]fil
 	}
 	text, err := json.Marshal(all) // only now, so that a failed upgrade changes nothing
 	return rev, cmp.Or(err, fsutil.Save(memo, text, 0o600))
+}
+
+func (s *Store) admit(files ...file) error {
+	var size int64
+	for _, f := range files {
+		size += f.Size
+	}
+	if s.Fits == nil || size <= 0 {
+		return nil
+	}
+	return s.Fits(size)
 }
 
 // revision is one commit of a model.

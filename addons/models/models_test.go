@@ -191,3 +191,23 @@ func FuzzCheckRequests(f *testing.F) {
 		}
 	})
 }
+
+func TestAModelThatDoesNotFitIsNotDownloaded(t *testing.T) {
+	h := &hub{commit: strings.Repeat("a", 40)}
+	server := httptest.NewServer(h)
+	defer server.Close()
+	s := &Store{Endpoint: server.URL, Token: "secret", Cache: t.TempDir(), Work: t.TempDir()}
+	s.Fits = func(size int64) error { return fmt.Errorf("%d bytes", size) }
+	err := s.Add(t.Context(), new(software.Models), Ref{Name: "lab/tiny", Revision: "v1"}, nil)
+	if fmt.Sprint(err) != "40 bytes" || h.requests != 1 {
+		t.Errorf("got %v after %d requests; want a refusal after the list of files", err, h.requests)
+	}
+}
+
+func TestVerboseRequestsAreNoticed(t *testing.T) {
+	for line, want := range map[string]bool{`{"body": {"prompt": "a"}}`: false, `{"body": {"top_logprobs": 5}}`: true, `{"url": "/v1/embeddings"}`: true} {
+		if got, err := CheckRequests(strings.NewReader("{}\n" + line + "\n{}")); got != want || err != nil {
+			t.Errorf("%s: got %t, %v", line, got, err)
+		}
+	}
+}

@@ -38,7 +38,7 @@ func (s *Store) GGUF(ctx context.Context, dir, name string) (found software.Mode
 	case missing == nil && info.IsDir():
 		err = errors.New("it is a directory; name a GGUF file, which llama.cpp's convert_hf_to_gguf.py can make")
 	case missing == nil:
-		err = nil
+		err = s.admit(file{Size: info.Size()})
 	case err != nil || ref.File == "" && isGGUF(name):
 		err = errors.New("there is no such file, and it is not the name of a repository, such as OWNER/NAME")
 	default:

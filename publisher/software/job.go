@@ -51,6 +51,7 @@ type Job struct {
 	Python       PythonTools
 	Requirements Requirements
 	Environments EnvironmentTools
+	Fits         func(*task.JobSpec) error // see publisher.JobFile
 
 	Environment *Environment // nil until one has been built
 	Memo        Memo         // nil unless the job is being planned

@@ -13,6 +13,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/models"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/publisher/software"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // FetchModels implements software.Scripts.
@@ -64,7 +65,13 @@ func (j *Job) fetchForRequests(ctx context.Context) (fetched software.Models, er
 	if err != nil {
 		return fetched, err
 	}
-	if fetched, err = j.store().GGUF(ctx, j.Dir, j.Models[0]); err != nil {
+	store := j.store()
+	if j.Fits != nil {
+		store.Fits = func(size int64) error {
+			return j.Fits(&task.JobSpec{Meter: task.MeterTensors, Inputs: []task.Input{{Size: size}}, Limits: task.Limits{Tensors: uint64(size)}})
+		}
+	}
+	if fetched, err = store.GGUF(ctx, j.Dir, j.Models[0]); err != nil {
 		return fetched, cmp.Or(ctx.Err(), j.Fail("models", "%s: %w", software.Clip(j.Models[0]), err))
 	}
 	if fetched.Pinned != nil {

@@ -48,7 +48,7 @@ func setLimit[T any](limit *T, flag, text string, parse func(string) (T, error))
 
 // YesFlag skips the question about a very large job.
 type YesFlag struct {
-	Yes bool `short:"y" help:"Do not ask for confirmation when the job has a million tasks or more." rare:""`
+	Yes bool `short:"y" help:"Do not ask for confirmation when the job has a million tasks or more, and accept a model that fits no machine." rare:""`
 }
 
 // manyTasks is a number of tasks that suggests a typing error.

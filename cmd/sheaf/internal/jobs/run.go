@@ -66,6 +66,9 @@ func (c *runCommand) Run(a *app) error {
 		return err
 	}
 	willGather(file, c.Gather)
+	for _, step := range file.Steps {
+		step.Fits = c.fits
+	}
 	plan, err := cli.ServerFlags{}.PlanHere(a, file, nil)
 	if err != nil {
 		return err
@@ -123,6 +126,16 @@ func (c *runCommand) Run(a *app) error {
 		return terminal.Told(terminal.ExitTaskErrors)
 	}
 	return cmp.Or(err, r.refused)
+}
+
+// fits refuses a model for which this machine has too little memory.
+func (c *runCommand) fits(spec *task.JobSpec) error {
+	need, room := spec.MemoryOf(0), local.Memory()
+	if need <= room || room == 0 || c.GPU || c.Yes {
+		return nil
+	}
+	return fmt.Errorf("the model needs at least %s of memory, but this machine has %s for tasks; use a smaller model, --gpu or sheaf job submit, or add --yes to try anyway",
+		quantity.BytesText(need), quantity.BytesText(room))
 }
 
 // willGather tells the planner about --gather, so that it tests whether the last step's files can be joined.

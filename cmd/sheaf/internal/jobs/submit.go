@@ -102,6 +102,17 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 	}
 	file.Project = cmp.Or(c.Project, file.Project)
 	willGather(file, c.Gather)
+	for _, step := range file.Steps {
+		step.Fits = func(spec *task.JobSpec) (err error) {
+			if s == nil {
+				s, err = c.Connect(a)
+			}
+			if err != nil || c.Yes {
+				return err
+			}
+			return s.Reach(a.Context, cmp.Or(file.Project, step.Project, s.Name()), spec).TooSmall()
+		}
+	}
 	plan, err := c.Plan(a, file, find)
 	if err == nil {
 		err = p.ProtectInputs(func(path string) bool { return file.Reads(plan, path) })
