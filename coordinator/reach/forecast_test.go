@@ -31,7 +31,8 @@ func TestForecast(t *testing.T) {
 		f := NewFleet()
 		for n, h := range c.hosts {
 			h.ID, h.Account = task.HostID(n+1), task.AccountID(n+1)
-			h.AllowAll, h.TensorRoom = true, 1
+			h.AllowAll = true
+			h.TensorRoom = 1
 			f.Note(&h, false)
 		}
 		model := protocol.Model{Tensors: 9650e6, Card: 7070e6, Work: 2.7e14, Millis: 85 * 3_600_000, Tasks: 60, Runs: c.runs}

@@ -20,8 +20,10 @@ func (c *crowd) runModel(project task.ProjectID, weights byte) *crowdJob {
 	}
 	needs := protocol.NeedsOf(&spec, 0)
 	j := c.run(project, 1000, nil)
-	j.Meter, j.Memory, j.Wall = needs.Meter, needs.Memory, spec.Limits.Wall
-	j.Model, j.Weights = needs.Model, task.Digest{weights}
+	j.Meter, j.Memory = needs.Meter, needs.Memory
+	j.Wall = spec.Limits.Wall
+	j.Model = needs.Model
+	j.Weights = task.Digest{weights}
 	return j
 }
 

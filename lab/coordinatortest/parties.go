@@ -254,7 +254,8 @@ func (h *Host) Prepare(want int) (*protocol.Envelope, []protocol.Attempt) {
 	x := protocol.Exchange{Aside: h.Aside, Want: uint16(want), AllowAll: true, Native: h.Native, Prefer: h.Prefer, Facts: h.Facts, Kept: h.Kept, Compiling: h.Compiling}
 	x.Brief = true
 	if w := h.Hardware; w.MatrixSpeed > 0 {
-		x.MatrixSpeed, x.CardSpeed, x.CardMemory = w.MatrixSpeed, w.CardSpeed, w.CardMemory
+		x.MatrixSpeed = w.MatrixSpeed
+		x.CardSpeed, x.CardMemory = w.CardSpeed, w.CardMemory
 		x.TensorRoom = 1 << 40
 	}
 	if len(h.Native) > 0 {

@@ -20,7 +20,8 @@ func submitModel(t *testing.T, c *coordinatortest.Cluster, work uint64) task.Job
 		t.Fatal(err)
 	}
 	s := spec(t, 4, 1)
-	s.Program, s.Meter = task.Sum(module), task.MeterTensors
+	s.Program = task.Sum(module)
+	s.Meter = task.MeterTensors
 	s.Forecast.Work = work
 	s.Limits = task.Limits{Work: 1e14, Memory: 64 << 20, Output: 1 << 20, Tensors: 4 << 30, Wall: 24 * 3_600_000, Deadline: 48 * 3_600_000}
 	return c.NewPublisher(1, module).Submit(s)

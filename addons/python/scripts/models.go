@@ -71,7 +71,8 @@ func (j *Job) fetchForRequests(ctx context.Context) (fetched software.Models, er
 			return j.Fits(&task.JobSpec{Meter: task.MeterTensors, Inputs: []task.Input{{Size: size}}, Limits: task.Limits{Tensors: uint64(size)}})
 		}
 	}
-	if fetched, err = store.GGUF(ctx, j.Dir, j.Models[0]); err != nil {
+	fetched, err = store.GGUF(ctx, j.Dir, j.Models[0])
+	if err != nil {
 		return fetched, cmp.Or(ctx.Err(), j.Fail("models", "%s: %w", software.Clip(j.Models[0]), err))
 	}
 	if fetched.Pinned != nil {
