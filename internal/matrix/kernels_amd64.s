@@ -68,15 +68,22 @@
 #define STORE256(row, left, right) VMOVUPS left, (DI); VMOVUPS right, 32(DI); ADDQ BX, DI
 
 #define BEGIN256 MOVQ DI, AX; ROWS256(LOAD256)
-#define PANEL256 VMOVUPS (DX), Y8; VMOVUPS 32(DX), Y9
 #define END256 ROWS256(STORE256); VZEROUPPER; RET
 
-#define ADD_I16_256(row, left, right) \
-	VPBROADCASTD STRIP(row), Y10; \
+#define ADD_I16_256(step, row, left, right) \
+	VPBROADCASTD (row*const_stripStride+step*4)(SI), Y10; \
 	VPMADDWD     Y8, Y10, Y11;    \
 	VPMADDWD     Y9, Y10, Y10;    \
 	VPADDD       Y11, left, left; \
 	VPADDD       Y10, right, right
+
+#define STEP_I16_256(step) \
+	VMOVUPS (step*64)(DX), Y8;    \
+	VMOVUPS (step*64+32)(DX), Y9; \
+	ADD_I16_256(step, 0, Y0, Y1); \
+	ADD_I16_256(step, 1, Y2, Y3); \
+	ADD_I16_256(step, 2, Y4, Y5); \
+	ADD_I16_256(step, 3, Y6, Y7)
 
 // A tile of AVX-VNNI has three rows of four vectors. Y12 to Y14 hold a step of A, and Y15 a quarter of one of B.
 #define ROWS_VNNI(do) do(Y0, Y1, Y2, Y3); do(Y4, Y5, Y6, Y7); do(Y8, Y9, Y10, Y11)
@@ -155,14 +162,36 @@ step:
 	NEXT_STEP(4, 128)
 	END512
 
+// tileI8AVX2 takes four steps at a time, and then the rest one by one. R8 walks along ahead.
 TEXT ·tileI8AVX2(SB), NOSPLIT, $0-48
 	TILE_ARGUMENTS
+	MOVQ ahead+40(FP), R8
 	BEGIN256
+	SUBQ $4, CX
+	JLT  rest
+	PCALIGN $32
+
+four:
+	STEP_I16_256(0)
+	STEP_I16_256(1)
+	STEP_I16_256(2)
+	STEP_I16_256(3)
+	PREFETCHT1 (R8)
+	ADDQ       $(4*const_aheadPerStep), R8
+	ADDQ       $16, SI
+	ADDQ       $256, DX
+	SUBQ       $4, CX
+	JGE        four
+
+rest:
+	ADDQ $4, CX
+	JZ   done
 
 step:
-	PANEL256
-	ROWS256(ADD_I16_256)
+	STEP_I16_256(0)
 	NEXT_STEP(4, 64)
+
+done:
 	END256
 
 TEXT ·tileI8AVXVNNI(SB), NOSPLIT, $0-48

@@ -40,6 +40,8 @@ const (
 	maxWidth    = 128             // bytes of a tile's row, and of a panel's step
 	stripStride = maxSteps*8 + 64 // bytes; no power of two, which would put all rows into one set of the cache
 	panelSize   = (maxSteps + 1) * maxWidth
+
+	aheadPerStep = 16 // bytes that a kernel for integers may prefetch
 )
 
 // kernel computes tiles of one type.
@@ -48,7 +50,7 @@ type kernel struct {
 	group         int // terms in a step
 
 	// tile adds so many steps to a whole tile of C, whose rows are stride bytes apart. Meanwhile, it may prefetch
-	// the row of A that begins at ahead.
+	// what begins at ahead.
 	tile func(steps int, strip, panel, c *byte, stride int, ahead *byte)
 
 	// packRow makes a strip's row of a row of A.
@@ -113,10 +115,15 @@ func (r *Processor) Multiply(p Product) {
 }
 
 // multiply computes a product whose B fits into the panels. A strip's first tiles each prefetch a row of the next.
+// Integers usually have few rows and a B that is not cached, so their tiles prefetch its next block instead.
 func (r *room) multiply(k *kernel, p *Product) {
 	factor, sum := p.Type.FactorSize(), p.Type.SumSize()
 	steps, stride := (p.K+k.group-1)/k.group, p.C.Stride*sum
 	r.packPanels(k, p, steps)
+	var nextB []byte
+	if size := p.K * p.N; p.Type == Int8 && p.B.Stride == p.N {
+		nextB = p.B.Bytes[size:min(2*size, len(p.B.Bytes))]
+	}
 	for i := 0; i < p.M; i += k.rows {
 		rows := min(k.rows, p.M-i)
 		for row := range rows {
@@ -126,7 +133,10 @@ func (r *room) multiply(k *kernel, p *Product) {
 			columns := min(k.columns, p.N-j)
 			fitted, panel := k.fit(columns), r.panel(j*sum, steps)
 			ahead := &r.strip[0] // already cached
-			if next < min(i+2*k.rows, p.M) {
+			if len(nextB) > 0 {
+				ahead = &nextB[0]
+				nextB = nextB[min(steps*aheadPerStep, len(nextB)):]
+			} else if p.Type != Int8 && next < min(i+2*k.rows, p.M) {
 				ahead = &p.A.Bytes[next*p.A.Stride*factor]
 			}
 			c := p.C.from(i, j, sum).Bytes[:(rows-1)*stride+columns*sum]
