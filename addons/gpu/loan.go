@@ -90,6 +90,12 @@ func (n *loan) Run(ctx context.Context, encoded []byte) ([]byte, time.Duration, 
 	return reply, c.took, nil
 }
 
+// Test implements offload.Loan.
+func (n *loan) Test(ctx context.Context) error {
+	_, err := n.call(ctx, &call{Message: Message{Kind: Test}})
+	return err
+}
+
 // End implements offload.Loan. It goes on in the background if ctx ends.
 func (n *loan) End(ctx context.Context) error {
 	result := make(chan error, 1)

@@ -30,6 +30,7 @@ type Kind uint32
 const (
 	Begin Kind = iota + 1 // an offload.Task, as JSON
 	Run                   // a list, from offload.AppendList
+	Test                  // repeat the self-test
 	End                   // free the task's tensors, and repeat the self-test
 
 	Done // with the reply, if it was a list

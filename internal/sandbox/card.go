@@ -62,6 +62,8 @@ type cardDesk struct {
 	wall    *wall
 	credit  time.Duration // what is left of cardCredit
 
+	untested bool // the card has run a list since its last test
+
 	feed    *feed
 	piece   []byte // the last one that was fetched, with which the next read usually starts
 	fetched need
@@ -85,7 +87,7 @@ func (r *run) openCardDesk(ctx context.Context, answers io.Writer, wall *wall, f
 }
 
 // serve sees each of the child's frames first. Nothing that a card has computed is kept before the card has passed its
-// test again. The program has no tensors left when it sends a state or an outcome, so that is where a loan ends.
+// test again.
 func (d *cardDesk) serve(kind frameKind, payload []byte) error {
 	switch {
 	case kind == frameBorrow && d != nil:
@@ -94,9 +96,14 @@ func (d *cardDesk) serve(kind frameKind, payload []byte) error {
 		return d.run(payload)
 	case kind == frameBorrow, kind == frameList:
 		return fmt.Errorf("%w: GPU request from a task that has no GPU", ErrBadReply)
-	case d != nil && d.loan != nil && (kind == frameState || kind == framePassed || kind == frameTrail || kind == frameOutcome):
+	case d == nil || d.loan == nil:
+	case kind == frameOutcome:
 		defer d.wait()(0)
 		return d.endLoan()
+	case kind == frameState && d.untested:
+		defer d.wait()(0)
+		d.untested = false
+		return d.loan.Test(d.ctx)
 	}
 	return nil
 }
@@ -114,6 +121,7 @@ func (d *cardDesk) borrow() (err error) {
 }
 
 func (d *cardDesk) run(list []byte) error {
+	d.untested = true
 	done := d.wait()
 	reply, took, err := d.loan.Run(d.ctx, list)
 	done(took)

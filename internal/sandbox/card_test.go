@@ -166,3 +166,36 @@ func TestOnlyInputsOfOneOriginShareWeights(t *testing.T) {
 		t.Errorf("got %v, want %v", first, want)
 	}
 }
+
+func reloadRequest(t *testing.T, args ...string) sandbox.Request {
+	q := request(t, args...)
+	q.Module, q.Meter, q.Limits.Tensors = module(t, "reload"), wasm.TensorMeter, 1<<20
+	return q
+}
+
+// A program whose reload does more than it may begins anew instead.
+func TestAProgramInStepsResumesWithItsTensors(t *testing.T) {
+	t.Parallel()
+	card := gputest.Open(t, gputest.Played(gputest.None))
+	for _, engine := range compilers() {
+		for _, q := range []sandbox.Request{reloadRequest(t), reloadRequest(t, "print")} {
+			for _, lent := range []offload.Card{nil, card} {
+				r := runner(t)
+				r.Engine = engine
+				want := run(t, r, q)
+				r.Card = lent
+				got, resumed, err := r.RunInterrupted(t.Context(), q, 20*time.Millisecond, nil)
+				if err != nil || !resumed || got.Exit != 0 || string(got.Contents[0]) != "20100\n" || got.Work != want.Work || got.Memory != want.Memory {
+					t.Errorf("%s %q, resumed %t: %+v, %v; want %+v", engine, q.Args, resumed, got, err, want)
+				}
+			}
+		}
+	}
+}
+
+func TestNoStepOfABadCardIsSaved(t *testing.T) {
+	t.Parallel()
+	q := reloadRequest(t)
+	q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(t.TempDir(), "state"), Every: time.Millisecond}
+	wantSameOnCard(t, q, gputest.Open(t, gputest.Played(gputest.Lies)))
+}

@@ -24,6 +24,7 @@ var conformance = map[string]struct {
 	"testdata/guest.wasm":              {args: []string{"count", "3000000"}},
 	"testdata/ported.wasm":             {args: []string{"sub/a"}, inputs: map[string]string{"sub/a": digits}},
 	"testdata/places.wasm":             {args: []string{"/in/digits.csv", "70000", "all"}, inputs: map[string]string{"digits.csv": digits}},
+	"testdata/card.wasm":               {args: []string{"/in/model", "2", "1"}, inputs: map[string]string{"model": digits}},
 	"../../examples/digits/train.wasm": {args: []string{"16", "0.05", "0.001", "1"}, inputs: map[string]string{"digits.csv": digits}},
 	"../../examples/digits/rank.wasm":  {after: "../../examples/digits/train.wasm"},
 	"../../examples/means/tally.wasm":  {inputs: map[string]string{"digits.csv": digits}},
@@ -74,6 +75,9 @@ func conformanceRequest(t *testing.T, path string) sandbox.Request {
 	q := sandbox.Request{
 		Module: []byte(read(path)), Meter: wasm.FolderMatrixMeter, Args: c.args, Seed: 1,
 		Limits: task.Limits{Work: 20e9, Memory: 64 << 20, Output: 1 << 20, Wall: 600_000},
+	}
+	if info, err := wasm.Inspect(q.Module); err == nil && info.Meter() == wasm.TensorMeter {
+		q.Meter, q.Limits.Tensors = wasm.FolderTensorMeter, 16<<20
 	}
 	for name, content := range c.inputs {
 		q.Inputs = append(q.Inputs, file(name, read(content)))

@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -20,6 +21,7 @@ import (
 type shape struct {
 	steps   bool          // it is a program in steps
 	again   bool          // it begins again when it says that its checkpoint is complete
+	tensors bool          // it may have tensors, which are no part of its state
 	anew    uint64        // what that costs
 	first   []string      // of a program in steps: what is called before the first one
 	globals []wasm.Global // of a program in steps: its variables outside of the memory
@@ -32,6 +34,7 @@ func shapeOf(module []byte) (shape, error) {
 		return shape{}, engineFault(err)
 	}
 	s := shape{steps: info.Steps, again: !info.Steps && info.Checkpoints(), anew: anewWork(&info)}
+	s.tensors = info.UsesTensors()
 	if !s.steps {
 		return s, nil
 	}
@@ -63,7 +66,7 @@ func (p *program) pause() error {
 	if work > p.limits.Work {
 		return nil // the program's next instruction is its last
 	}
-	if p.trail.reach(work, p.stateSize()) {
+	if !p.shape.tensors && p.trail.reach(work, p.stateSize()) {
 		if err := p.pass(work); err != nil {
 			return err
 		}
@@ -151,27 +154,55 @@ func mask(t wasm.ValueType) uint64 {
 
 // restore reads what write wrote, with the trail. Errors wrap ErrCheckpoint or ErrEngine.
 func (p *program) restore() error {
-	from, err := newBlocks(bytes.NewReader(p.resume))
+	r, err := p.restoreMachine()
 	if err != nil {
 		return err
-	}
-	r := dump.NewReader(from)
-	p.trail.restore(r)
-	work := r.Uint(task.MaxWork)
-	if work > p.limits.Work {
-		return fmt.Errorf("%w: the checkpoint was saved after %d instructions, but the limit is %d", ErrSpent, work, p.limits.Work)
-	}
-	p.trail.last = work
-	if p.shape.steps {
-		if err := p.restoreMemory(r); err != nil {
-			return err
-		}
 	}
 	p.system.Restore(r)
 	if err := r.End(); err != nil {
 		return fmt.Errorf("%w: %w", ErrCheckpoint, err)
 	}
-	return p.machine.setGlobal(wasm.CountExport, work)
+	return nil
+}
+
+// restoreMachine reads the state as far as the system, and returns the rest.
+func (p *program) restoreMachine() (*dump.Reader, error) {
+	from, err := newBlocks(bytes.NewReader(p.resume))
+	if err != nil {
+		return nil, err
+	}
+	r := dump.NewReader(from)
+	p.trail.restore(r)
+	work := r.Uint(task.MaxWork)
+	if work > p.limits.Work {
+		return nil, fmt.Errorf("%w: the checkpoint was saved after %d instructions, but the limit is %d", ErrSpent, work, p.limits.Work)
+	}
+	p.trail.last = work
+	if p.shape.steps {
+		if err := p.restoreMemory(r); err != nil {
+			return nil, err
+		}
+	}
+	return r, p.machine.setGlobal(wasm.CountExport, work)
+}
+
+// reload has a restored program make its tensors again, and then undoes all else that this did. It may take as much work
+// as a whole run.
+func (p *program) reload(ctx context.Context) error {
+	if err := p.machine.setGlobal(wasm.CountExport, 0); err != nil {
+		return err
+	}
+	p.system.AllowOnlyTensors(true)
+	_, exit, err := p.machine.call(ctx, wasm.ReloadExport)
+	p.system.AllowOnlyTensors(false)
+	if err != nil || exit != 0 {
+		return cmp.Or(err, p.system.Failure(), fmt.Errorf("%w: its function %s has failed: %s", ErrCheckpoint, wasm.ReloadExport, exit))
+	}
+	if err := p.beginAgain(ctx); err != nil {
+		return err
+	}
+	_, err = p.restoreMachine()
+	return err
 }
 
 func (p *program) restoreMemory(r *dump.Reader) error {

@@ -75,6 +75,11 @@ func (p *program) runOn(ctx context.Context, m machine) (Outcome, error) {
 	}
 	p.saver.rest(0)
 	p.begins()
+	if len(p.resume) > 0 && p.shape.steps && p.shape.tensors {
+		if err := p.reload(ctx); err != nil {
+			return Outcome{}, err
+		}
+	}
 	perform := p.whole
 	if p.shape.steps {
 		perform = p.stepwise

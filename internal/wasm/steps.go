@@ -11,6 +11,9 @@ const (
 	StepExport   = "step"
 	ResultExport = "result"
 
+	// ReloadExport makes a resumed program's tensors again. A program in steps needs it if it uses tensors.
+	ReloadExport = "reload"
+
 	// InitializeExport prepares a module without a main function. A program in steps may have it, or StartExport.
 	InitializeExport = "_initialize"
 )
@@ -28,7 +31,7 @@ var productImports = []string{"matmul_i8", "matmul_f32", "matmul_f64"}
 
 // The imports of SheafModule that need TensorMeter; task/tensors/tensors.h declares them.
 const (
-	tensorsImport = "tensors_v1"
+	TensorsImport = "tensors_v1"
 	digestImport  = "digest"
 )
 
@@ -38,7 +41,7 @@ func Host() []Import {
 	list := append(Preview1(),
 		Import{Module: SheafModule, Name: CheckpointedImport},
 		Import{Module: SheafModule, Name: "progress", Func: FuncType{Params: []ValueType{F64}}},
-		Import{Module: SheafModule, Name: tensorsImport, Func: FuncType{Params: typesOf("iiiiii"), Results: typesOf("i")}},
+		Import{Module: SheafModule, Name: TensorsImport, Func: FuncType{Params: typesOf("iiiiii"), Results: typesOf("i")}},
 		Import{Module: SheafModule, Name: digestImport, Func: FuncType{Params: typesOf("ii"), Results: typesOf("i")}},
 	)
 	for _, name := range productImports {
@@ -52,7 +55,7 @@ func (i *Info) Meter() uint16 { return meterFor(i.Imports) }
 
 func meterFor(imports []Import) uint16 {
 	switch {
-	case importsAny(imports, tensorsImport, digestImport):
+	case importsAny(imports, TensorsImport, digestImport):
 		return TensorMeter
 	case importsAny(imports, productImports...):
 		return MatrixMeter
@@ -67,6 +70,9 @@ func importsAny(imports []Import, names ...string) bool {
 
 // Checkpoints reports whether the program may say that a checkpoint of its own is complete.
 func (i *Info) Checkpoints() bool { return importsAny(i.Imports, CheckpointedImport) }
+
+// UsesTensors reports whether the program may have tensors.
+func (i *Info) UsesTensors() bool { return importsAny(i.Imports, TensorsImport) }
 
 // inSteps reports whether the module is a program in steps: it exports the three functions, with their signatures.
 func (m *module) inSteps() bool {
@@ -88,9 +94,9 @@ func (m *module) checkSaved() error {
 	if !m.inSteps() {
 		return nil
 	}
-	if importsAny(m.imports, tensorsImport) {
-		return unsupported("exports %s, so it is checkpointed between steps, but it uses tensors, which a checkpoint cannot capture: give it a main function, and call %s",
-			StepExport, CheckpointedImport)
+	if importsAny(m.imports, TensorsImport) && !m.export(ReloadExport).is(FuncType{}) {
+		return unsupported("exports %s, so it is checkpointed between steps, but it uses tensors, which a checkpoint cannot capture: export a function %s that makes them again",
+			StepExport, ReloadExport)
 	}
 	if m.changes {
 		return unsupported("exports %s, %s and %s, so it is checkpointed between steps, but its code modifies tables or drops segments, which a checkpoint cannot capture: "+

@@ -107,6 +107,8 @@ func (s *server) serve() error {
 		err = s.begin(request)
 	case request.Kind == gpu.Run && known:
 		answer.Payload, err = g.run(request.Payload)
+	case request.Kind == gpu.Test:
+		err = s.selfTest()
 	case request.Kind == gpu.End:
 		s.end(request.Task)
 		err = s.selfTest()

@@ -87,7 +87,9 @@ func (t Task) NewChecker() *tensor.Checker {
 type Loan interface {
 	// Run validates and runs an untrusted list from AppendList. took leaves out the waits for other tasks and for files.
 	Run(ctx context.Context, list []byte) (reply []byte, took time.Duration, err error)
-	// End frees the tensors, and tests the card again. Only if it succeeds can the replies be relied on. Call it once.
+	// Test tests the card again. Only if it succeeds can the replies so far be relied on.
+	Test(ctx context.Context) error
+	// End frees the tensors, and then does as Test does. Call it once.
 	End(ctx context.Context) error
 }
 

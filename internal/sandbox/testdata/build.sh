@@ -10,6 +10,7 @@ for f in guest places again card ported tensors list answers; do
 done
 compile -mexec-model=reactor steps.c -o steps.wasm
 compile -mexec-model=reactor -DREOPENS steps.c -o reopens.wasm
+compile -mexec-model=reactor reload.c -o reload.wasm
 for f in traps/*.wat bad/*.wat; do
 	wat2wasm "$f" -o "${f%.wat}.wasm"
 done

@@ -287,6 +287,9 @@ func Functions() []Function {
 // program has done before the call, and after with it. number is the call's result, if it has one. An error is a *Stop:
 // the program must not run on.
 func (f *Function) Call(s *System, m Memory, args []uint64, work uint64) (number Errno, after uint64, err error) {
+	if s.tensors.only && f.Name != wasm.TensorsImport {
+		return 0, work, stop(task.ExitBadTensors)
+	}
 	s.work.done = work
 	if err = s.work.spend(s.work.Call); err == nil {
 		err = f.serve(s, call{memory: m, args: args})

@@ -20,7 +20,11 @@ type tensors struct {
 	checker *tensor.Checker // nil until the program's first list
 	device  tensor.Device   // nil until its first valid list
 	failure error
+	only    bool // any other call stops the program
 }
+
+// AllowOnlyTensors keeps the program from changing anything that Save writes, or ends that.
+func (s *System) AllowOnlyTensors(only bool) { s.tensors.only = only }
 
 // tensorsV1(ops *Op, count, data *u32, dataBytes, reply *u8, replyBytes) runs a list, or else stops the program.
 func (s *System) tensorsV1(c call) error {
