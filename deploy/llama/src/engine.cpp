@@ -5,39 +5,28 @@
 
 #include <algorithm>
 #include <cmath>
-#include <deque>
-#include <map>
 #include <numeric>
-
-#include "chooser.h"
+#include <utility>
 
 namespace {
 
-struct Work {
-	Request *request;
-	Sequence *sequence;
-	std::optional<Chooser> chooser;
-	size_t room = 0; // for its tokens in the cache
-	size_t fed = 0;  // those that are there
+constexpr size_t fewest_guesses = 4, most_guesses = 128;
 
-	bool finished() const { return sequence->finish_reason != nullptr || !request->error.empty(); }
+// wants reports whether the logits that follow a position are needed.
+bool wants(const Work &w, size_t position)
+{
+	bool unscored = w.request->echo && w.request->logprobs >= 0 && position >= w.sequence->scores.size();
+	return unscored || position + 1 >= w.sequence->tokens.size();
+}
 
-	// wants reports whether the logits that follow a position are needed.
-	bool wants(size_t position) const
-	{
-		bool unscored = request->echo && request->logprobs >= 0 && position >= sequence->scores.size();
-		return unscored || position + 1 == sequence->tokens.size();
-	}
-
-	// rule says how the token that follows a position is chosen, or which it is.
-	sheaf_rule rule(size_t position) const
-	{
-		sheaf_rule r = rule_for(request->sampling, sequence->seed, position);
-		if (position + 1 < sequence->tokens.size())
-			r.token = sequence->tokens[position + 1];
-		return r;
-	}
-};
+// rule says how the token that follows a position is chosen, or which it is.
+sheaf_rule rule(const Work &w, size_t position)
+{
+	sheaf_rule r = rule_for(w.request->sampling, w.sequence->seed, position);
+	if (position + 1 < w.sequence->tokens.size())
+		r.token = w.sequence->tokens[position + 1];
+	return r;
+}
 
 // cut_at_stop removes a stop string that has just been completed, and reports whether there was one.
 bool cut_at_stop(std::string &text, size_t added, const std::vector<std::string> &stops)
@@ -101,7 +90,7 @@ void take_embedding(const Model &model, Sequence &s, size_t output)
 	s.finish_reason = "stop";
 }
 
-// next_batch takes as many of the tokens that are not in the cache as fit.
+// next_batch takes as many of the tokens that are not in the cache as fit, and after each sequence's last the guesses.
 Batch next_batch(const Model &model, std::map<size_t, Work> &running)
 {
 	const Network &network = *model.network;
@@ -110,27 +99,42 @@ Batch next_batch(const Model &model, std::map<size_t, Work> &running)
 		const Tokens &tokens = w.sequence->tokens;
 		if (model.embeds && batch.tokens.size() + tokens.size() > network.batch_tokens)
 			continue;
-		for (; w.fed < tokens.size() && batch.tokens.size() < network.batch_tokens && batch.outputs.size() < network.batch_outputs; w.fed++) {
-			if (w.wants(w.fed)) {
-				batch.outputs.push_back({batch.tokens.size(), w.rule(w.fed)});
+		Tokens guessed = w.sequence->draft.guess(w.sequence->text, std::min(w.guesses, w.room - tokens.size()));
+		for (size_t position = w.fed; position < tokens.size() + guessed.size(); position++) {
+			if (batch.tokens.size() == network.batch_tokens || batch.outputs.size() == network.batch_outputs)
+				return batch;
+			if (wants(w, position)) {
+				batch.outputs.push_back({batch.tokens.size(), rule(w, position)});
 				batch.scored = batch.scored || w.request->logprobs >= 0;
 			}
-			batch.tokens.push_back({tokens[w.fed], place, w.fed, tokens.size()});
+			llama_token token = position < tokens.size() ? tokens[position] : guessed[position - tokens.size()];
+			batch.tokens.push_back({token, place, position, tokens.size()});
+			w.fed = std::min(position + 1, tokens.size());
 		}
 	}
 	return batch;
 }
 
-void step(const Model &model, std::map<size_t, Work> &running)
+// take_all uses a batch's outputs. One that follows a guess counts only if the guess was right.
+void take_all(const Model &model, const Batch &batch, std::map<size_t, Work> &running)
 {
-	Batch batch = next_batch(model, running);
-	model.network->compute(batch);
 	for (size_t output = 0; output < batch.outputs.size(); output++) {
 		const Batch::Token &token = batch.tokens[batch.outputs[output].token];
 		Work &w = running.at(token.place);
+		const Tokens &tokens = w.sequence->tokens;
+		if (w.finished() || token.position >= tokens.size())
+			continue;
+		if (token.id != tokens[token.position]) {
+			w.guesses = std::max(fewest_guesses, w.guesses / 4);
+			continue;
+		}
+		if (token.position == w.fed) {
+			w.fed++;
+			w.guesses = std::min(most_guesses, w.guesses + 1);
+		}
 		if (model.embeds)
 			take_embedding(model, *w.sequence, output);
-		else if (!w.finished())
+		else
 			take(model, w, token.position, output);
 	}
 }
@@ -153,29 +157,62 @@ void admit(Network &network, std::deque<Work> &waiting, std::map<size_t, Work> &
 size_t expected_length(const Sequence &s)
 {
 	constexpr size_t modest = 128;
-	return std::min(s.limit, s.tokens.size() + std::max(modest, 2 * (s.tokens.size() - s.prompt)));
+	return std::min(s.limit, s.tokens.size() + std::max({modest, 2 * (s.tokens.size() - s.prompt), s.draft.size() + fewest_guesses}));
 }
 
-void compute(Model &model, std::vector<Request> &requests)
+void Engine::add(Request &request)
 {
-	std::deque<Work> waiting;
-	for (Request &r : requests)
-		for (Sequence &s : r.sequences)
-			waiting.push_back({&r, &s, std::nullopt});
-	std::map<size_t, Work> running; // by place
-	while (!waiting.empty() || !running.empty()) {
-		admit(*model.network, waiting, running);
-		step(model, running);
-		for (auto next = running.begin(); next != running.end();) {
-			auto &[place, w] = *next;
-			if (!w.finished() && w.sequence->tokens.size() <= w.room) {
-				++next;
-				continue;
-			}
-			model.network->dismiss(place);
-			if (!w.finished())
-				waiting.push_front(std::move(w));
-			next = running.erase(next);
+	for (Sequence &s : request.sequences)
+		waiting.push_back({&request, &s});
+	added += request.sequences.size();
+	request.unfinished = request.sequences.size();
+}
+
+void Engine::step()
+{
+	admit(*model.network, waiting, running);
+	if (running.empty())
+		return;
+	Batch batch = next_batch(model, running);
+	model.network->compute(batch);
+	take_all(model, batch, running);
+	for (auto next = running.begin(); next != running.end();) {
+		auto &[place, w] = *next;
+		if (!w.finished() && w.sequence->tokens.size() <= w.room) {
+			++next;
+			continue;
+		}
+		model.network->dismiss(place);
+		if (w.finished())
+			w.request->unfinished--;
+		else
+			waiting.push_front(std::move(w));
+		next = running.erase(next);
+	}
+}
+
+void Engine::reload()
+{
+	if (!model.needs)
+		return;
+	Network &network = *model.network;
+	network.make_again();
+	Batch batch;
+	for (const auto &[place, w] : running) {
+		for (size_t position = 0; position < w.fed; position++) {
+			batch.tokens.push_back({w.sequence->tokens[position], place, position, w.fed});
+			if (batch.tokens.size() == network.batch_tokens)
+				network.compute(std::exchange(batch, {}));
 		}
 	}
+	if (!batch.tokens.empty())
+		network.compute(batch);
+}
+
+double Engine::done() const
+{
+	auto sequences = static_cast<double>(added - waiting.size() - running.size());
+	for (const auto &[place, w] : running)
+		sequences += static_cast<double>(w.fed) / static_cast<double>(w.room);
+	return added > 0 ? sequences / static_cast<double>(added) : 0;
 }

@@ -1,5 +1,6 @@
 // llama.wasm answers a file of requests in OpenAI's batch format with a GGUF model. It finds both among the task's inputs,
-// and writes answers.jsonl, with one line for each request. See docs/reference/llama.md.
+// and writes answers.jsonl, with one line for each request. It is a program in steps, so that Sheaf can save it.
+// See docs/reference/llama.md.
 
 #include <algorithm>
 #include <cstdio>
@@ -11,6 +12,8 @@
 #include "engine.h"
 
 extern const char *licenses; // see the Makefile
+
+__attribute__((import_module("sheaf"), import_name("progress"))) void sheaf_progress(double done);
 
 namespace {
 
@@ -49,24 +52,58 @@ Model find_model(std::optional<uint64_t> tensor_memory)
 	return {inputs(".gguf", SIZE_MAX, "name the model with --model or --input"), tensor_memory};
 }
 
-bool is_blank(const std::string &line)
+// next_line skips blank lines.
+bool next_line(std::istream &in, std::string &line)
 {
-	return line.find_first_not_of(" \t\r") == std::string::npos;
+	while (std::getline(in, line))
+		if (line.find_first_not_of(" \t\r") != std::string::npos)
+			return true;
+	return false;
 }
 
-void answer_all()
-{
-	std::ifstream in(requests_path());
-	Model model = find_model(0);
-	std::ofstream out("/out/answers.jsonl");
-	size_t answered = 0, refused = 0;
-	for (std::string line; in;) {
-		std::vector<Request> requests;
-		for (size_t sequences = 0; sequences < sequences_at_once && std::getline(in, line);)
-			if (!is_blank(line))
-				sequences += std::max<size_t>(1, requests.emplace_back(read_request(model, line)).sequences.size());
-		compute(model, requests);
-		for (Request &request : requests) {
+// Task answers the requests in their order, a batch at a time.
+class Task {
+public:
+	// step reports whether all requests have been answered.
+	bool step()
+	{
+		read_more();
+		engine.step();
+		write_finished();
+		sheaf_progress(engine.done() * static_cast<double>(bytes_read) / static_cast<double>(bytes));
+		return requests.empty() && !in;
+	}
+
+	void finish()
+	{
+		if (in.bad() || !out.flush())
+			throw std::runtime_error("the requests cannot be read, or the answers cannot be written");
+		std::printf("{\"answered\": %zu, \"refused\": %zu}\n", answered, refused); // for the job's table and exit code
+		std::fflush(stdout);
+	}
+
+	void reload() { engine.reload(); }
+
+private:
+	static size_t weight(const Request &request) { return std::max<size_t>(1, request.sequences.size()); }
+
+	void read_more()
+	{
+		for (std::string line; engine.hungry() && held < sequences_at_once && next_line(in, line);) {
+			bytes_read += line.size();
+			Request &request = requests.emplace_back(read_request(model, line));
+			if (model.needs && std::getline(claims, line)) // only a cache on tensors can take back a wrong guess
+				read_drafts(model, line, request);
+			engine.add(request);
+			held += weight(request);
+		}
+	}
+
+	void write_finished()
+	{
+		for (; !requests.empty() && requests.front().unfinished == 0; requests.pop_front()) {
+			Request &request = requests.front();
+			held -= weight(request);
 			check_answer(request);
 			out << write_answer(model, request) << '\n';
 			if (!request.error.empty() && refused == 0)
@@ -74,10 +111,18 @@ void answer_all()
 			(request.error.empty() ? answered : refused)++;
 		}
 	}
-	if (in.bad() || !out.flush())
-		throw std::runtime_error("the requests cannot be read, or the answers cannot be written");
-	std::printf("{\"answered\": %zu, \"refused\": %zu}\n", answered, refused); // for the job's table and exit code
-}
+
+	std::ifstream in{requests_path()}, claims{"/in/sheaf-claimed-answers.txt"};
+	std::streamoff bytes = std::ifstream(requests_path(), std::ios::ate).tellg();
+	uint64_t bytes_read = 0;
+	Model model = find_model(0);
+	Engine engine{model};
+	std::ofstream out{"/out/answers.jsonl"};
+	std::deque<Request> requests;
+	size_t held = 0, answered = 0, refused = 0;
+};
+
+std::optional<Task> task;
 
 // check_all warns if any of the first requests would be refused, and computes nothing. It fails if it finds no good request.
 // For a model on tensors, it prints the figures from which Sheaf derives the job's limits.
@@ -88,9 +133,7 @@ void check_all()
 	size_t read = 0, refused = 0, bytes = 0;
 	uint64_t tokens = 0, most_tokens = 0;
 	std::string first;
-	for (std::string line; (bytes < checked_bytes || refused == read) && std::getline(in, line);) {
-		if (is_blank(line))
-			continue;
+	for (std::string line; (bytes < checked_bytes || refused == read) && next_line(in, line);) {
 		read++;
 		bytes += line.size();
 		Request request = read_request(model, line);
@@ -115,21 +158,55 @@ void check_all()
 	}
 }
 
+// guarded ends the program if a function throws.
+template <typename Function> auto guarded(Function function)
+{
+	try {
+		return function();
+	} catch (const std::exception &e) {
+		std::fprintf(stderr, "llama.wasm: %s\n", e.what());
+		std::exit(1);
+	}
+}
+
 } // namespace
+
+// Unless main calls this itself, the linker has every exported function construct and destroy all static objects.
+extern "C" void __wasm_call_ctors(); // NOLINT(bugprone-reserved-identifier)
 
 int main(int argc, char **argv)
 {
-	if (argc == 2 && std::string(argv[1]) == "--licenses")
-		return std::puts(licenses) < 0 ? 1 : 0;
-	try {
-		if (argc == 2 && std::string(argv[1]) == "--check")
+	__wasm_call_ctors();
+	if (argc == 1)
+		return 0;
+	std::string argument = argc == 2 ? argv[1] : "";
+	guarded([&] {
+		if (argument == "--licenses")
+			std::puts(licenses);
+		else if (argument == "--check")
 			check_all();
-		else if (argc == 1)
-			answer_all();
 		else
 			throw std::runtime_error("there are no arguments; put parameters into the requests");
-	} catch (const std::exception &e) {
-		std::fprintf(stderr, "llama.wasm: %s\n", e.what());
-		return 1;
-	}
+	});
+	std::exit(0); // returning would begin the steps
+}
+
+__attribute__((export_name("init"))) void init_task()
+{
+	guarded([] { task.emplace(); });
+}
+
+__attribute__((export_name("step"))) int step_task()
+{
+	return guarded([] { return task->step() ? 1 : 0; });
+}
+
+__attribute__((export_name("result"))) void finish_task()
+{
+	guarded([] { task->finish(); });
+}
+
+__attribute__((export_name("reload"))) void reload_task()
+{
+	guarded([] { task->reload(); });
 }

@@ -47,6 +47,9 @@ public:
 	// compute needs the whole text of an embedding at once, with its last token as an output.
 	virtual void compute(const Batch &batch) = 0;
 
+	// make_again makes the tensors that a checkpoint has not kept. Their cache is empty.
+	virtual void make_again() {}
+
 	// These return what is known of an output of the last batch. A network may leave choosing to its caller.
 	virtual std::optional<Choice> choice(size_t output) = 0;
 	virtual const float *logits(size_t output) = 0;

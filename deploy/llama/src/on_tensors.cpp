@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <numeric>
+#include <utility>
 
 #include "program.h"
 
@@ -138,6 +139,15 @@ public:
 		choice_width = batch.scored ? scored_width : 1;
 		results.resize(outputs.size() * choice_width);
 		list.run(results.data(), results.size());
+	}
+
+	void make_again() override
+	{
+		size_t positions = std::exchange(angled, 0);
+		if (!handles.empty())
+			set_up();
+		if (positions > 0)
+			extend_angles(positions - 1);
 	}
 
 	std::optional<Choice> choice(size_t output) override

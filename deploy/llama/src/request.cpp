@@ -337,6 +337,14 @@ void read_line(Model &model, const std::string &line, Request &r)
 	body.refuse_others();
 }
 
+const json &claimed_text(const json &body, size_t choice)
+{
+	if (body.contains("error"))
+		return body.at("error").at("failed_generation");
+	const json &item = body.at("choices").at(choice);
+	return item.contains("message") ? item.at("message").at("content") : item.at("text");
+}
+
 } // namespace
 
 Request read_request(Model &model, const std::string &line)
@@ -351,4 +359,20 @@ Request read_request(Model &model, const std::string &line)
 		r.sequences.clear();
 	}
 	return r;
+}
+
+void read_drafts(const Model &model, const std::string &line, Request &request)
+{
+	if (request.kind == Request::Kind::embedding || line.size() > longest_line || !is_shallow(line))
+		return;
+	try {
+		const json answer = json::parse(line), &body = answer.at("response").at("body");
+		for (size_t i = 0; i < request.sequences.size(); i++) {
+			Sequence &s = request.sequences[i];
+			s.draft = Draft(model, claimed_text(body, i).get<std::string>().substr(s.echoed.size()));
+		}
+	} catch (const std::bad_alloc &) {
+		throw;
+	} catch (const std::exception &) { // NOLINT(bugprone-empty-catch): the answer is then generated token by token
+	}
 }

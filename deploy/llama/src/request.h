@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "model.h"
+#include "draft.h"
 
 // Sequence is one choice of a completion, or one text to embed.
 struct Sequence {
@@ -13,6 +13,7 @@ struct Sequence {
 	size_t limit = 0;  // of all tokens
 	uint32_t seed = 0;
 	std::string echoed; // the prompt as text, if the request asks for it
+	Draft draft;
 
 	const char *finish_reason = nullptr;
 	std::string text;          // what has been generated
@@ -35,7 +36,8 @@ struct Request {
 	std::optional<std::string> rejected; // what the model wrote, if that is the reason
 	Kind kind = Kind::chat;
 	std::vector<Sequence> sequences;
-	size_t choices = 1; // sequences for each prompt
+	size_t choices = 1;    // sequences for each prompt
+	size_t unfinished = 0; // of its sequences
 
 	Sampling sampling;
 	common_json schema; // null if any text will do
@@ -48,6 +50,9 @@ struct Request {
 
 // read_request never fails. A line that cannot be computed becomes a Request with an error.
 Request read_request(Model &model, const std::string &line);
+
+// read_drafts takes them from the line of a claimed answer, which may be anything.
+void read_drafts(const Model &model, const std::string &line, Request &request);
 
 // check_answer gives a finished request an error if any of its choices does not fit its schema.
 void check_answer(Request &request);

@@ -11,6 +11,7 @@ import random
 import struct
 import subprocess
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -123,7 +124,31 @@ def unrounded(model):
     return keys, tensors
 
 
-def run(files, bodies, tensors="64MiB"):
+def lettered():
+    """Returns a model whose likeliest tokens are letters, so that a text names them."""
+    keys, tensors = seeded("llama")
+    kind, shape, data = tensors["output.weight"]
+    row, letters = len(data) // len(WORDS), range(3 + ord("a"), 3 + ord("z"))
+    rows = [data[i * row :][:row] if i in letters else bytes(row) for i in range(len(WORDS))]
+    tensors["output.weight"] = kind, shape, b"".join(rows)
+    return keys, tensors
+
+
+def interrupt(command, state, seconds):
+    """Kills a task at its first checkpoint after some time, or after less if it finishes first."""
+    while not state.exists():
+        with subprocess.Popen([*command, f"--checkpoint-every={seconds:f}s"], stdout=subprocess.DEVNULL) as task:
+            while task.poll() is None and not (state.exists() and state.stat().st_size):
+                time.sleep(0.002)
+            task.kill()
+        seconds /= 2
+
+
+def work(done):
+    return json.loads(done.stdout)["work"]
+
+
+def run(files, bodies, tensors="64MiB", interrupt_after=0):
     """Returns the finished command and the bodies of the answers. files is a model's keys and tensors, or its files."""
     if isinstance(files, tuple):
         files = {"model.gguf": gguf(*files)}
@@ -136,7 +161,10 @@ def run(files, bodies, tensors="64MiB"):
         lines = [json.dumps({"custom_id": "a", "url": url, "body": body}) for url, body in zip(urls, bodies)]
         (inputs / "requests.jsonl").write_text("\n".join(lines))
         command = [os.environ["SHEAF"], "task", "run", os.environ["LLAMA"], f"--in={inputs}", f"--out={outputs}"]
-        command += ["--memory=1GiB", *([f"--tensors={tensors}"] if tensors else [])]
+        command += ["--json", "--memory=1GiB", *([f"--tensors={tensors}"] if tensors else [])]
+        if interrupt_after:
+            command += [f"--checkpoint={folder}/state"]
+            interrupt(command, Path(folder, "state"), interrupt_after)
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         answers = outputs / "answers.jsonl"
         lines = answers.read_bytes().splitlines() if answers.exists() else []
@@ -212,12 +240,32 @@ class OnTensors(unittest.TestCase):
         self.assertEqual(self.answers(model, bodies[::-1], "11MiB")[::-1], together)
         self.assertEqual(self.answers(model, bodies[8:9]), together[8:9])
 
+    def test_a_claimed_answer_changes_only_the_work(self):
+        files = {"model.gguf": gguf(*lettered())}
+        rules = [{"top_k": 4}, {"temperature": 0, "echo": True}, {"top_k": 4, "n": 3, "stop": "e"}, {"top_k": 4, "presence_penalty": 1}]
+        for rule in rules:
+            bodies = [{"prompt": "a b", "max_tokens": 200, "logprobs": 1, **rule}]
+            done, want = run(files, bodies)
+            honest = json.dumps({"response": {"body": want[0]}})
+            text = want[0]["choices"][0]["text"]
+            for claim in honest, honest.replace(text, text[:50] + "zz" + text[50:]), honest.replace(text, "z" * 9999), "[" * 9999, "7":
+                with self.subTest(claim[:9], **rule):
+                    checked, got = run(files | {"sheaf-claimed-answers.txt": claim.encode()}, bodies)
+                    self.assertEqual(got, want)
+                    if claim == honest and "stop" not in rule:
+                        self.assertLess(work(checked), work(done))
+
+    def test_an_interrupted_task_gives_the_same_answers_and_work(self):
+        model = seeded("gemma3", **WINDOW)
+        bodies = [{"prompt": prompt(5 + i, i), "max_tokens": 3 * i, "logprobs": 1, "echo": True} for i in range(60)]
+        done, want = run(model, bodies, "11MiB")
+        resumed, got = run(model, bodies, "11MiB", interrupt_after=json.loads(done.stdout)["seconds"] / 2)
+        self.assertEqual(resumed.returncode, 0, resumed.stdout)
+        self.assertIn("resumes from its checkpoint", resumed.stderr)
+        self.assertEqual((got, work(resumed)), (want, work(done)))
+
     def test_one_pass_gives_the_scores_of_generating(self):
-        keys, tensors = seeded("llama")
-        kind, shape, data = tensors["output.weight"]
-        row, letters = len(data) // len(WORDS), range(3 + ord("a"), 3 + ord("z"))
-        rows = [data[i * row :][:row] if i in letters else bytes(row) for i in range(len(WORDS))]
-        tensors["output.weight"] = kind, shape, b"".join(rows)  # the likeliest tokens are letters, so the text names them
+        keys, tensors = lettered()
         body = {"prompt": prompt(20), "max_tokens": 128, "logprobs": 1, "top_k": 4}
         [choice] = self.answers((keys, tensors), [body])[0]["choices"]
         [scored] = self.answers((keys, tensors), [scoring(prompt(20) + [3 + ord(c) for c in choice["text"]])])
