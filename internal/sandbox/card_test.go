@@ -169,7 +169,9 @@ func TestOnlyInputsOfOneOriginShareWeights(t *testing.T) {
 
 func reloadRequest(t *testing.T, args ...string) sandbox.Request {
 	q := request(t, args...)
-	q.Module, q.Meter, q.Limits.Tensors = module(t, "reload"), wasm.TensorMeter, 1<<20
+	q.Module = module(t, "reload")
+	q.Meter = wasm.TensorMeter
+	q.Limits.Tensors = 1 << 20
 	return q
 }
 

@@ -23,6 +23,7 @@ func BenchmarkModel(b *testing.B) {
 		{"Q8_0/256", tensor.Q80, tensor.Q80, 256, 0},
 		{"Q4_K_M/64", tensor.Q4K, tensor.Q6K, 64, 0},
 		{"Q4_K_M/64/stored", tensor.Q4K, tensor.Q6K, 64, math.MaxUint64},
+		{"Q4_K_M/44/stored", tensor.Q4K, tensor.Q6K, 44, math.MaxUint64}, // a cache for 16 requests of 1,000 tokens
 	} {
 		b.Run(run.name, func(b *testing.B) {
 			c, m := card(b), transformer.New(transformer.Llama8B, run.usual, run.finer, run.sequences)
