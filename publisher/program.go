@@ -176,13 +176,20 @@ func (l localFile) reopen() (*os.File, error) {
 	return f, nil
 }
 
-// fileBlob hashes a file and its pieces in one pass. count is told what was read.
+// fileBlob hashes a file and its pieces in one pass, unless an earlier command has done so. count is told what was read.
 func fileBlob(ctx context.Context, what, path string, count counter) (hashed, error) {
 	f, local, err := openLocal(path)
 	if err != nil {
 		return hashed{}, err
 	}
 	defer f.Close()
+	open := func(context.Context) (io.ReadCloser, error) { return local.reopen() }
+	file := hashed{Blob: Blob{Size: local.size, What: what, File: path, open: open}}
+	memo := digestMemoOf(local)
+	if memo.load(&file) {
+		count(int(file.Size))
+		return file, nil
+	}
 	sum, pieces := hashing.New(), task.PieceLister{}
 	n, err := io.CopyBuffer(io.MultiWriter(sum, &pieces, count), io.LimitReader(pace.Interruptible(ctx, f), local.size+1), make([]byte, copyBuffer))
 	if err != nil {
@@ -191,8 +198,10 @@ func fileBlob(ctx context.Context, what, path string, count counter) (hashed, er
 	if n != local.size {
 		return hashed{}, fmt.Errorf("%w: it was originally %d bytes", ErrFileChanged, local.size)
 	}
-	open := func(context.Context) (io.ReadCloser, error) { return local.reopen() }
-	return hashed{Blob{Digest: sum.Digest(), Size: n, What: what, File: path, open: open}, pieces.List()}, nil
+	file.Digest = sum.Digest()
+	file.pieces = pieces.List()
+	memo.save(file)
+	return file, nil
 }
 
 // copyBuffer is how much of a file is in memory at a time, in bytes.

@@ -4,6 +4,7 @@ package fsutil
 
 import (
 	"os"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -18,3 +19,5 @@ func Changed(f *os.File) (time.Time, error) {
 	}
 	return time.Unix(s.Ctim.Unix()), nil
 }
+
+func inode(info os.FileInfo) uint64 { return info.Sys().(*syscall.Stat_t).Ino }

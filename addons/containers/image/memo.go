@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"encoding/gob"
 	"fmt"
-	"hash/crc32"
-	"io"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -57,7 +55,7 @@ func newMemo(file string, c *contents, size int64) memo {
 	}
 	stamp := fmt.Append(nil, memoFormat, size, *c, build)
 	for _, name := range files {
-		state, err := fileState(name)
+		state, err := fsutil.Stamp(name)
 		if err != nil {
 			return memo{}
 		}
@@ -67,26 +65,6 @@ func newMemo(file string, c *contents, size int64) memo {
 		path:  filepath.Join(cache, "layers", task.Sum([]byte(file)).String()),
 		stamp: task.Sum(stamp).String(),
 	}
-}
-
-// fileState returns a text that changes when a file does, even if a reproducible build keeps its size and date.
-func fileState(name string) (string, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return "", err
-	}
-	changed, err := fsutil.Changed(f)
-	sum := crc32.NewIEEE()
-	// Windows reports no time of change, and FAT repeats the date in its place. A checksum is far cheaper than a scan.
-	if err == nil && changed.Nanosecond() == 0 {
-		_, err = io.Copy(sum, f)
-	}
-	return fmt.Sprint(info.Size(), info.ModTime(), changed, sum.Sum32()), err
 }
 
 func (m memo) load() (f findings, ok bool) {
