@@ -15,7 +15,7 @@
 // and upload, and one for the request on its way; each ends by returning a function for Run to carry out.
 //
 // The data folder has the keys, the journal, a cache of programs and inputs, outputs that wait to be uploaded, states
-// of tasks, and a lock. The agent writes nowhere else, and sends only what package protocol describes.
+// of tasks, and a lock. The agent writes nowhere else, and sends the cluster only what package protocol describes.
 package client
 
 import (
@@ -116,6 +116,7 @@ type Config struct {
 	Node   string      // the computer's name, of which only a keyed hash is sent; "" if unknown
 	Batch  *Batch      // nil unless the host lasts for one allocation
 	Shared SharedCache // downloads shared with other machines; may be nil
+	Hub    string      // the address from which open models are fetched; "": none
 
 	Checkpoint time.Duration // how often the state of a running task is kept, where it can be; 0: once a minute
 

@@ -69,6 +69,7 @@ func (a *Agent) take(ctx context.Context, s span) (*cached, error) {
 		} else if first {
 			rules := a.Rules()
 			t = a.downloader.FromNearest(ctx, s.blob, remote.Site{Cache: rules.Cache, Region: rules.Region})
+			t.UseHub(a.cfg.Hub, attempt.HubFiles)
 		}
 		transfers = append(transfers, t)
 		left := s.length

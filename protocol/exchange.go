@@ -277,6 +277,7 @@ type Attempt struct {
 	Version        Signed         `msgpack:"v"`
 	Private        bool           `msgpack:"P,omitempty"` // its files come only from coordinators, on a signed request
 	PublicFiles    []task.Digest  `msgpack:"-"`           // except for these; a client that restarts can do without the list
+	HubFiles       []task.HubFile `msgpack:"-"`           // not validated; a client that restarts can do without them too
 }
 
 // IsPrivate reports whether a blob that the attempt reads is a private file.

@@ -76,8 +76,9 @@ type levelBytes struct {
 	Signed  Signed      `msgpack:"s"`
 	Stdin   string      `msgpack:"i,omitempty"`
 
-	Private     bool          `msgpack:"P,omitempty"`
-	PublicFiles []task.Digest `msgpack:"F,omitempty"`
+	Private     bool           `msgpack:"P,omitempty"`
+	PublicFiles []task.Digest  `msgpack:"F,omitempty"`
+	HubFiles    []task.HubFile `msgpack:"H,omitempty"`
 }
 
 func (l *levelBytes) holds(a *Attempt) bool {
@@ -132,7 +133,7 @@ func (b *exchangeBytes) level(a *Attempt) uint16 {
 	t := &a.Task
 	b.Levels = append(b.Levels, levelBytes{
 		Job: t.Job, Level: t.Level, Program: t.Program, Meter: t.Meter, Limits: t.Limits, Signed: a.Version, Stdin: t.Stdin,
-		Private: a.Private, PublicFiles: a.PublicFiles,
+		Private: a.Private, PublicFiles: a.PublicFiles, HubFiles: a.HubFiles,
 	})
 	return uint16(len(b.Levels) - 1)
 }
@@ -170,7 +171,7 @@ func (b *exchangeBytes) reply() (*ExchangeReply, error) {
 		}
 		l := &b.Levels[a.Level]
 		x.Attempts = append(x.Attempts, Attempt{
-			ID: a.ID, Sum: a.Sum, DeadlineMillis: a.DeadlineMillis, Version: l.Signed, Private: l.Private, PublicFiles: l.PublicFiles,
+			ID: a.ID, Sum: a.Sum, DeadlineMillis: a.DeadlineMillis, Version: l.Signed, Private: l.Private, PublicFiles: l.PublicFiles, HubFiles: l.HubFiles,
 			Task: task.Task{
 				Job: l.Job, Level: l.Level, Index: a.Index, Program: l.Program, Meter: l.Meter,
 				Args: a.Args, Inputs: a.Inputs, Limits: l.Limits, Seed: a.Seed, Stdin: l.Stdin, Setup: a.Setup,

@@ -374,6 +374,7 @@ func (pl *planner) planInputs(ctx context.Context, p *Plan, key string, files []
 			return pl.Unreadable(fmt.Sprintf("%s[%d]", key, i), in.File, err)
 		}
 		file.Public = slices.Contains(pl.models.Public, file.Digest.String())
+		file.OnHub = pl.models.OnHub[file.Digest]
 		*to = append(*to, p.input(in.Path, file))
 	}
 	return nil

@@ -115,10 +115,11 @@ var ErrFileChanged = errors.New("file has changed since it was read")
 type Blob struct {
 	Digest task.Digest
 	Size   int64
-	What   string // for people: "input digits.csv", "program train.wasm"
-	File   string // path of the local file that it is made of; "" where it is made of none
-	Result bool   // it is an output that the cluster already has, and is not uploaded
-	Public bool   // anyone can get it elsewhere, so mirrors may serve it even for a private job
+	What   string       // for people: "input digits.csv", "program train.wasm"
+	File   string       // path of the local file that it is made of; "" where it is made of none
+	Result bool         // it is an output that the cluster already has, and is not uploaded
+	Public bool         // anyone can get it elsewhere, so mirrors may serve it even for a private job
+	OnHub  task.HubFile // zero unless it is an open model
 
 	open func(ctx context.Context) (io.ReadCloser, error)
 }

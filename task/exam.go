@@ -162,7 +162,7 @@ func (s *JobSpec) Examine(level uint8, e Exams) *JobSpec {
 	exam := &JobSpec{
 		Name: "revision", Program: s.Program, Meter: s.Meter, Limits: s.Limits,
 		Split: Split{Kind: SplitExams, Exams: e}, Check: Check{Replicate: examReplicate, MaxAttempts: max(examAttempts, s.Check.MaxAttempts)},
-		Regions: s.Regions, Private: s.Private, PublicFiles: s.PublicFiles,
+		Regions: s.Regions, Private: s.Private, PublicFiles: s.PublicFiles, HubFiles: s.HubFiles,
 	}
 	if p := s.Prove; p != nil {
 		exam.Name, exam.Program, exam.Meter, exam.Limits = "proofs", p.Program, p.Meter, p.Limits

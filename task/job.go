@@ -94,6 +94,8 @@ type JobSpec struct {
 
 	// PublicFiles lists the programs and inputs of a private job that are public blobs, such as Sheaf's runtimes.
 	PublicFiles []Digest `msgpack:"F,omitempty" since:"5"`
+
+	HubFiles []HubFile `msgpack:"H,omitempty" since:"5"`
 }
 
 // InputBytes returns the size of the inputs that all tasks of level 0 share.
@@ -203,6 +205,7 @@ func (s *JobSpec) Mistakes() iter.Seq[error] {
 			func() error { return s.Prove.validate(s) },
 			func() error { return s.Compare.validate(s) },
 			s.Reduce.validate, s.Regions.validate, s.validateResults, s.validateImage, s.validateSetup, s.validateWorkspace, s.validateSites, s.validateBOINC, s.validatePrivacy, s.validateJoins,
+			s.validateHubFiles,
 		} {
 			if err := part(); err != nil && !yield(err) {
 				return

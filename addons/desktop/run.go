@@ -112,11 +112,15 @@ func (c *RunCommand) Target() remote.Config {
 	return remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP}
 }
 
-// ClientConfig returns the part of an agent's configuration that follows from the flags and the rules alone.
+// ClientConfig returns the part of an agent's configuration that follows from the flags, the environment and the rules.
 func (c *RunCommand) ClientConfig(own plan.Rules) client.Config {
+	hub, offline := remote.UserHub()
+	if offline {
+		hub = ""
+	}
 	return client.Config{
 		Dir: c.Data, URLs: c.Join, PlainHTTP: c.PlainHTTP, AccountKey: c.Account, AccountName: c.Name, HostName: c.Name,
-		Version: cli.Version, Referee: c.RefereeFor, Rules: own, Random: remote.NewRandom(), Trail: c.Trail,
+		Version: cli.Version, Referee: c.RefereeFor, Rules: own, Random: remote.NewRandom(), Trail: c.Trail, Hub: hub,
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 )
 
@@ -37,7 +38,7 @@ func (s *Store) ask(ctx context.Context, ref Ref) (rev revision, err error) {
 	if err == nil {
 		rev, err = decodeRevision(text)
 	}
-	if s.Endpoint != publicHub { // its "public" may mean the whole company
+	if s.Endpoint != remote.PublicHub { // its "public" may mean the whole company
 		rev.Private = "the hub in HF_ENDPOINT"
 	}
 	return rev, err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
@@ -59,19 +60,17 @@ type Store struct {
 	Progress func(step string, done, total int) // may be nil
 }
 
-const publicHub = "https://huggingface.co"
-
 // UserStore returns the Store that Hugging Face's libraries would use.
 func UserStore() *Store {
 	user, _ := os.UserHomeDir() // without one, the cache is in the current directory
 	home := cmp.Or(os.Getenv("HF_HOME"), filepath.Join(cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(user, ".cache")), "huggingface"))
 	token, _ := fsutil.ReadRegular(cmp.Or(os.Getenv("HF_TOKEN_PATH"), filepath.Join(home, "token")), 4<<10) // most models need none
 	cache, _ := filepath.Abs(cmp.Or(os.Getenv("HF_HUB_CACHE"), filepath.Join(home, "hub")))
+	endpoint, offline := remote.UserHub()
 	return &Store{
-		Endpoint: strings.TrimSuffix(cmp.Or(os.Getenv("HF_ENDPOINT"), publicHub), "/"),
-		Token:    strings.TrimSpace(cmp.Or(os.Getenv("HF_TOKEN"), string(token))),
-		Offline:  slices.Contains([]string{"1", "true", "yes", "on"}, strings.ToLower(os.Getenv("HF_HUB_OFFLINE"))),
-		Cache:    cache, Work: userdir.Work("models"),
+		Endpoint: endpoint, Offline: offline,
+		Token: strings.TrimSpace(cmp.Or(os.Getenv("HF_TOKEN"), string(token))),
+		Cache: cache, Work: userdir.Work("models"),
 	}
 }
 

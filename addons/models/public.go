@@ -1,5 +1,7 @@
 package models
 
+import "github.com/sheafgrid/sheaf/task"
+
 // publicDigests returns the digests of the files that anyone can download from the hub. It lists them only for large files.
 func (r *revision) publicDigests() (digests []string) {
 	for _, f := range r.Files {
@@ -8,4 +10,16 @@ func (r *revision) publicDigests() (digests []string) {
 		}
 	}
 	return digests
+}
+
+// hubFiles returns the names of the same files.
+func (r *revision) hubFiles(ref Ref) map[task.Digest]task.HubFile {
+	files := map[task.Digest]task.HubFile{}
+	for _, f := range r.Files {
+		blob, err := task.ParseDigest(f.LFS.SHA256)
+		if r.Private == "" && err == nil {
+			files[blob] = task.HubFile{Blob: blob, Repository: ref.Name, Commit: r.Commit, File: f.Name}
+		}
+	}
+	return files
 }

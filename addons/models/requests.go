@@ -47,6 +47,7 @@ func (s *Store) GGUF(ctx context.Context, dir, name string) (found software.Mode
 		}
 		local, found.Pinned = filepath.Join(s.Cache, rev.path(ref, rev.Files[0])), []software.Package{rev.pin(ref)}
 		found.Public = rev.publicDigests()
+		found.OnHub = rev.hubFiles(ref)
 	}
 	if err != nil {
 		return found, err

@@ -170,7 +170,9 @@ func (d *Dispatcher) makeTasks(ctx context.Context, c *contact, picks []schedule
 		if err != nil {
 			return nil, err
 		}
-		if total += size(&w.task) + 40*len(c.tasks[i].spec.PublicFiles); total > replyTasks && i > 0 {
+		spec := c.tasks[i].spec
+		total += size(&w.task) + 40*len(spec.PublicFiles) + task.MaxHubFile*len(spec.HubFiles)
+		if total > replyTasks && i > 0 {
 			break
 		}
 		c.assign = append(c.assign, state.Assignment{Stage: picks[i].Stage, Index: picks[i].Index})

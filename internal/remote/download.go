@@ -40,8 +40,10 @@ func (r *Remote) allowsURL(text string) bool {
 }
 
 func (r *Remote) elsewhere(req *http.Request) (*http.Response, error) {
-	return r.lines.client(protocol.Address{Base: req.URL.Scheme + "://" + req.URL.Host}).Do(req)
+	return r.lines.client(originOf(req.URL)).Do(req)
 }
+
+func originOf(u *url.URL) protocol.Address { return protocol.Address{Base: u.Scheme + "://" + u.Host} }
 
 // follow repeats a download at the server, such as a bucket, to which a coordinator redirects.
 func (r *Remote) follow(ctx context.Context, at protocol.Address, redirect *http.Response, header http.Header) (*http.Response, error) {

@@ -76,10 +76,13 @@ func (q *request) run(ctx context.Context) {
 // open returns a response whose body begins at q.offset, and sets q.size. It asks for a Range of the whole blob if the
 // source does not serve parts, or redirects to a bucket.
 func (q *request) open(ctx context.Context) (*http.Response, error) {
-	whole := q.source.at.Base + protocol.PathBlobs + q.blob.String()
+	whole, err := q.locate(ctx)
+	if err != nil {
+		return nil, err
+	}
 	byRange := http.Header{"Accept-Encoding": {"identity"}, "Range": {fmt.Sprintf("bytes=%d-%d", q.offset, q.offset+q.length-1)}}
 	address, header := q.source.at.Base+protocol.PartPath(q.blob, q.offset, q.length), http.Header{"Accept-Encoding": {acceptedEncoding}}
-	rangesOnly := q.failover || time.Now().Unix() < q.source.rangesOnly.Load()
+	rangesOnly := q.failover || q.source.kind == hub || time.Now().Unix() < q.source.rangesOnly.Load()
 	if rangesOnly {
 		address, header = whole, byRange.Clone()
 	}
@@ -136,7 +139,7 @@ func (q *request) send(req *http.Request) (*http.Response, error) {
 	if q.failover {
 		return q.remote.roundTrip(q.source.at, req)
 	}
-	resp, err := q.remote.lines.client(q.source.at).Do(req)
+	resp, err := q.lineTo(req.URL).Do(req)
 	if err != nil {
 		return nil, q.broken(cmp.Or(context.Cause(req.Context()), err)) // the cause says more than "context canceled"
 	}

@@ -62,6 +62,8 @@ type Remote struct {
 	given []protocol.Address // Config.URLs, parsed
 	lines lines
 
+	outside lines // for the hub's redirects; they lead only to the Internet
+
 	sawCluster atomic.Bool // a ClusterView has arrived since Open
 	contact    atomic.Pointer[Contact]
 	reader     atomic.Pointer[ed25519.PrivateKey] // see SetReader
@@ -107,6 +109,7 @@ func Open(cfg Config) (*Remote, error) {
 	}
 	r.lines.fixed, r.lines.fingerprint = cfg.Transport, cfg.Fingerprint
 	r.lines.referral = referral{referrer: cfg.Referrer, foundIn: cfg.FoundIn, given: r.given}
+	r.outside = lines{fixed: cfg.Transport, referral: referral{referrer: Internet}}
 	r.learn(cfg.Members, "")
 	for _, a := range r.given {
 		known := slices.ContainsFunc(r.addresses, func(member protocol.Address) bool { return member.Pin == a.Pin })
@@ -118,18 +121,21 @@ func Open(cfg Config) (*Remote, error) {
 }
 
 // Close closes idle connections.
-func (r *Remote) Close() { r.lines.close() }
+func (r *Remote) Close() {
+	r.lines.close()
+	r.outside.close()
+}
 
 // Woke says that this machine slept: the cluster's time is not known any more, and idle connections are dead.
 func (r *Remote) Woke() {
 	r.mu.Lock()
 	r.toldAt = time.Time{}
 	r.mu.Unlock()
-	r.lines.close()
+	r.Close()
 }
 
 // Moved is how many bytes went over the network since Open, both ways.
-func (r *Remote) Moved() uint64 { return r.lines.moved.Load() }
+func (r *Remote) Moved() uint64 { return r.lines.moved.Load() + r.outside.moved.Load() }
 
 // Trouble says, in a sentence, why no coordinator answers or accepts an upload. It is empty if all is well.
 func (r *Remote) Trouble() string {

@@ -26,6 +26,7 @@ var (
 	coordinator = sourceKind{"coordinator", 3 * time.Second, 5 * time.Second}
 	mirror      = sourceKind{"mirror", 10 * time.Second, time.Minute}
 	siteCache   = sourceKind{"cache", 10 * time.Second, time.Minute}
+	hub         = sourceKind{"hub", 10 * time.Second, time.Minute}
 )
 
 const (
@@ -48,6 +49,7 @@ type source struct {
 	rangesOnly atomic.Int64
 	// bucketFailed is until when, in Unix seconds, a coordinator is asked to send blobs itself instead of redirecting.
 	bucketFailed atomic.Int64
+	location     atomic.Pointer[location] // of a file on the hub
 
 	// Guarded by Downloader.mu.
 	failures   int   // in a row
@@ -77,8 +79,7 @@ func (d *Downloader) source(kind sourceKind, at protocol.Address) *source {
 // tiers groups the sources other than coordinators: the site's cache, the mirrors of each region that the site is in
 // from the smallest up, and the mirrors for everybody.
 func (d *Downloader) tiers(site Site, mirrors []protocol.Mirror) (tiers [][]*source) {
-	// The cache may speak plain HTTP: its owner chose it, it is sent nothing but digests, and its bytes are verified.
-	if at, err := protocol.ParseAddress(site.Cache); err == nil && (!d.remote.cfg.LoopbackOnly || IsLoopback(site.Cache)) {
+	if at, allowed := d.ownersAddress(site.Cache); allowed {
 		tiers = append(tiers, []*source{d.source(siteCache, at)})
 	}
 	byNearness := map[int][]*source{}
@@ -91,6 +92,13 @@ func (d *Downloader) tiers(site Site, mirrors []protocol.Mirror) (tiers [][]*sou
 		tiers = append(tiers, byNearness[near])
 	}
 	return tiers
+}
+
+// ownersAddress parses the address of a source that this machine's owner chose. It may speak plain HTTP, since it is
+// asked only for public files, and its bytes are verified.
+func (d *Downloader) ownersAddress(text string) (at protocol.Address, allowed bool) {
+	at, err := protocol.ParseAddress(text)
+	return at, err == nil && (!d.remote.cfg.LoopbackOnly || IsLoopback(text))
 }
 
 // nearness reports whether a mirror serves a machine: it does if it is in the same country, or has no region. The

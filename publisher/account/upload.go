@@ -13,6 +13,7 @@ import (
 )
 
 // uploadAll uploads the files of some jobs. Private jobs get a list of those that take the public route all the same.
+// Every job learns which of them are on the hub.
 func (a *Account) uploadAll(ctx context.Context, blobs []publisher.Blob, say sayFunc, jobs ...*task.JobSpec) error {
 	var public []task.Digest
 	for _, b := range blobs {
@@ -31,6 +32,11 @@ func (a *Account) uploadAll(ctx context.Context, blobs []publisher.Blob, say say
 	}
 	for _, job := range jobs {
 		job.SetPublicFiles(public)
+		for _, b := range blobs {
+			if slices.Contains(public, b.Digest) {
+				job.AddHubFile(b.OnHub)
+			}
+		}
 	}
 	for _, b := range blobs {
 		if b.Result {

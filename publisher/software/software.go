@@ -106,7 +106,8 @@ type Models struct {
 	Inputs []Input
 	Env    []string // what makes libraries find them
 	Pinned []Package
-	Public []string // the digests that the public hub lists for their files; a local copy may have been changed
+	Public []string                     // the digests that the public hub lists for their files; a local copy may have been changed
+	OnHub  map[task.Digest]task.HubFile // those of them that volunteers may fetch from there
 
 	// These are set if the main program is a file of requests.
 	Engine        string                      // the path of the module that answers them

@@ -5,6 +5,7 @@ package http
 // Methods and codes of status, as in net/http.
 const (
 	MethodGet  = "GET"
+	MethodHead = "HEAD"
 	MethodPost = "POST"
 	MethodPut  = "PUT"
 
