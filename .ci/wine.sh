@@ -7,7 +7,8 @@
 #   GOOS=windows go test -exec "$PWD/.ci/wine.sh" ./internal/fsutil
 #   .ci/wine.sh --end                     stops every program in $WINEPREFIX
 #
-# Each WINEPREFIX is a separate PC. Its drive Z: shows /tmp, /var/tmp, this checkout and the current directory.
+# Each WINEPREFIX is a separate PC. Its drive Z: shows /tmp, /var/tmp, this checkout, the current directory, and
+# the directory in WINE_SHOWS.
 # With DISPLAY set, WINE_DESKTOP=800x600 gives the PC a desktop with a taskbar.
 set -euo pipefail
 home=${WINE_HOME:-/var/tmp/sheaf-wine}
@@ -22,7 +23,7 @@ unset LC_ALL TMPDIR # Wine aborts if TMPDIR is set
 # shellcheck disable=SC2016 # the inner shell expands the variables
 inside=(unshare --mount sh -ec '
   root=$1
-  for dir in /dev /proc /sys /tmp /var/tmp "$2" "$3" "$PWD"; do
+  for dir in /dev /proc /sys /tmp /var/tmp "$2" "$3" "${WINE_SHOWS:-/}" "$PWD"; do
     [ -d "$root$dir" ] || mkdir -p "$root$dir"
     [ "$dir" = / ] || mount --bind "$dir" "$root$dir"
   done

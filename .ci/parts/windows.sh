@@ -37,6 +37,25 @@ own_code() {
     -run 'TestOutcomesOnRecord|TestTraps|TestDeepRecursion' ./internal/sandbox
 }
 
+check long shaders "$wine" test:addons/gpu/vulkan go:cmd/sheaf-gpu
+shaders() {
+  need_vulkan
+  export WINE_SHOWS=$TOOLS/vulkan
+  start_wine
+  step "every variant gives the bits of the CPU"
+  wine_tests ./addons/gpu/vulkan -run 'Variant|SelfTest' -args -card
+
+  step "a task on the card, through the confined helper"
+  GOOS=windows go build -o "$BUILT" ./cmd/sheaf-gpu
+  cp "$BUILT"/sheaf{,-gpu}.exe internal/sandbox/testdata/card.wasm "$pc"
+  mkdir "$pc/in"
+  cp examples/digits/digits.csv "$pc/in/model"
+  local task=(env --chdir "$pc" "$PWD/.ci/wine.sh" sheaf.exe task run card.wasm --in in --tensors 16MiB)
+  "${task[@]}" --gpu -- /in/model 2 1 >"$OUTPUT/card" 2>"$OUTPUT/said"
+  "${task[@]}" -- /in/model 2 1 | cmp - "$OUTPUT/card"
+  grep -q '4 matrix products on the GPU' "$OUTPUT/said" || fail "$(cat "$OUTPUT/said")"
+}
+
 check long guide "$wine $DESKTOP" test:cmd/sheaf-tray addons/desktop/trayapp .ci/windows-guide.sh internal/sandbox/testdata/steps.wasm
 guide() {
   start_wine
