@@ -99,6 +99,7 @@ func (l *Lender) Status() offload.Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.review()
+	l.status.Open = l.server != nil
 	return l.status
 }
 

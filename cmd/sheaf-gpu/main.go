@@ -52,7 +52,7 @@ func open(o gpu.Options) (driver.Card, error) {
 	if err != nil {
 		return driver.Card{}, err
 	}
-	info := offload.Info{Name: a.Name, Driver: a.Driver, Memory: room(a, o)}
+	info := offload.Info{Name: a.Name, Driver: a.Driver, Memory: room(a, o), Shared: a.Integrated || a.Software}
 	card, err := a.Open(info.Memory + overhead)
 	if err == nil {
 		info.Speed, err = card.Tune()

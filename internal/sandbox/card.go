@@ -25,9 +25,19 @@ const (
 	maxCardLosses = 8
 )
 
+// Place is where a program's tensors may be.
+type Place uint8
+
+// The places.
+const (
+	Anywhere Place = iota // on Runner.Card, or else on the CPU
+	OnCPU
+	OnCard // the child gets no memory for them, and Run may return offload.ErrLost or offload.ErrFull
+)
+
 // offersCard reports whether the child may ask for a card. The files of an archive exist only in the child.
 func (r *run) offersCard() bool {
-	return !inBrowser && r.Card != nil && r.Limits.Tensors > 0 && r.Setup.OrZero().Archive == ""
+	return !inBrowser && r.Card != nil && r.Place != OnCPU && r.Limits.Tensors > 0 && r.Setup.OrZero().Archive == ""
 }
 
 // cardDevice is the child's side of a loan. If the card fails, the parent ends the child.
@@ -56,6 +66,7 @@ func (d *cardDevice) Run(l tensor.List, reply []byte) error {
 type cardDesk struct {
 	ctx     context.Context
 	card    offload.Card
+	place   Place
 	task    offload.Task
 	loan    offload.Loan // nil while the program has no tensors on the card
 	answers io.Writer
@@ -72,7 +83,7 @@ func (r *run) openCardDesk(ctx context.Context, answers io.Writer, wall *wall, f
 	if !r.offersCard() {
 		return func() error { return nil }
 	}
-	d := &cardDesk{ctx: ctx, card: r.Card, task: offload.Task{Room: r.Limits.Tensors}, answers: answers, wall: wall, credit: cardCredit, feed: feed}
+	d := &cardDesk{ctx: ctx, card: r.Card, place: r.Place, task: offload.Task{Room: r.Limits.Tensors}, answers: answers, wall: wall, credit: cardCredit, feed: feed}
 	for i, in := range r.Inputs {
 		if in.Origin == "" {
 			in.Origin = rand.Text()
@@ -107,6 +118,9 @@ func (d *cardDesk) borrow() (err error) {
 		return err
 	}
 	d.loan, err = d.card.Borrow(d.ctx, d.task)
+	if err == nil && d.loan == nil && d.place == OnCard {
+		return offload.ErrLost
+	}
 	if err == nil {
 		d.answer([]byte{bit(d.loan != nil)})
 	}

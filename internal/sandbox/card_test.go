@@ -103,6 +103,32 @@ func TestATaskLeavesAFullCard(t *testing.T) {
 	}
 }
 
+func TestATaskStaysInItsPlace(t *testing.T) {
+	t.Parallel()
+	r, q := runner(t), cardRequest(t, smallModel())
+	r.Card = gputest.Open(t, gputest.Played(gputest.None))
+	for _, c := range []struct {
+		place    sandbox.Place
+		products uint64
+	}{{sandbox.OnCPU, 0}, {sandbox.OnCard, 4}} {
+		q.Place = c.place
+		if o := run(t, r, q); o.Exit != 0 || r.Card.Status().Products != c.products {
+			t.Errorf("place %d: %s, and %+v", c.place, o.Exit, r.Card.Status())
+		}
+	}
+	if !r.Card.Status().Open {
+		t.Error("the card keeps the weights, but does not say so")
+	}
+	r.Card.Allow(offload.Always, false, 0)
+	if _, err := r.Run(t.Context(), q, nil); !errors.Is(err, offload.ErrLost) || r.Card.Status().Open {
+		t.Errorf("on a card that rests: %v, and %+v", err, r.Card.Status())
+	}
+	r.Card = gputest.Open(t, gputest.Played(gputest.Full))
+	if _, err := r.Run(t.Context(), q, nil); !errors.Is(err, offload.ErrFull) {
+		t.Errorf("on a full card: %v", err)
+	}
+}
+
 // The owner takes the card while it loads the weights. The task uses it again if it is back in time.
 func TestATaskOutlivesTheLoanOfItsCard(t *testing.T) {
 	t.Parallel()

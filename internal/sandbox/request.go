@@ -90,6 +90,9 @@ type Request struct {
 	Digest task.Digest
 	Stored *io.SectionReader
 
+	// Place is where its tensors may be.
+	Place Place
+
 	// Hold, where it is not nil, lets the program be stopped and go on.
 	Hold *Hold
 
@@ -302,6 +305,9 @@ func (o *order) memoryNeed(moduleSize int) uint64 {
 		slack += 2 // so may /tmp
 	}
 	tensors := o.Limits.Tensors + o.Limits.Tensors/64 // with what Go's heap needs to manage them
+	if o.Place == OnCard {
+		tensors = 0
+	}
 	return o.baseMemory() + tensors + uint64(o.state) + slack*o.Limits.Output + memoryPerModule*uint64(min(moduleSize, MaxModule))
 }
 

@@ -55,6 +55,8 @@ func (r run) runModule(ctx context.Context) (Outcome, error) {
 			r.Engine = EngineCompiler
 		case errors.Is(err, errRehearsed) && !r.rehearsed:
 			r.rehearsed = true
+		case r.Place == OnCard:
+			return o, err
 		case errors.Is(err, offload.ErrLost) && r.cardLosses < maxCardLosses:
 			r.cardLosses++ // the card may be back when the program next needs it
 		case errors.Is(err, offload.ErrLost), errors.Is(err, offload.ErrFull):

@@ -31,7 +31,7 @@ type Runner struct {
 	Kernels string
 
 	// Card, where it is not nil, lends programs a graphics card for their tensors. The outcome does not depend on it: a
-	// program that loses the card goes back to its checkpoint, and has the memory to continue on the CPU.
+	// program that loses the card goes back to its checkpoint, and continues on the CPU if its Place allows that.
 	Card offload.Card
 
 	// Eager is for programs that somebody waits for: the rest of the machine does not go first.

@@ -44,6 +44,7 @@ type Info struct {
 	Driver  string  `json:"driver,omitempty"`
 	Variant string  `json:"variant,omitempty"` // how it computes large products
 	Memory  uint64  `json:"memory,omitempty"`  // bytes for tensors
+	Shared  bool    `json:"shared,omitempty"`  // these are the machine's own memory
 	Speed   float64 `json:"gop_s,omitempty"`   // of large products, in 10⁹ operations a second
 }
 
@@ -56,6 +57,7 @@ func (i Info) Describe() string {
 type Status struct {
 	Info               // zero until a card has been chosen
 	Err      error     // why there is no card, or why it was withdrawn
+	Open     bool      // some of its memory is taken, if only by weights that wait for the next task
 	Products uint64    // that it computed
 	UsedAt   time.Time // when it ran the last list
 }
