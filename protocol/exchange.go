@@ -103,6 +103,8 @@ type Exchange struct {
 	// are 0 unless the card has passed its self-test and may be used now.
 	CardMemory uint64 `msgpack:"C,omitempty"`
 	CardSpeed  uint32 `msgpack:"D,omitempty"`
+	// CardWant, unless it is nil, is how many of Want may have tensors. More would only wait for the card.
+	CardWant *uint16 `msgpack:"U,omitempty"`
 	// Widest is the most cores that one of the wanted attempts may use; 0: it runs no task with a task.Workspace.
 	Widest uint16 `msgpack:"W,omitempty"`
 	// RestMillis asks to skip routine calls for this long, because the machine is busy or paused. The reply says how much

@@ -298,6 +298,7 @@ func (d *Dispatcher) begin(c *contact) (repeated bool, answer state.Answer, err 
 			Key: s.Account(h.Account).Key, Site: s.Cluster().Trusts(h.Account), Private: c.exchange.Private,
 		}
 		c.host.Machine = s.Cluster().Voter(h.Account, c.exchange.Facts.Machine).Machine
+		c.host.CardWant = c.exchange.CardWant
 		c.lost(s, id)
 		for i := range c.returned {
 			c.returned[i].find(s, id, &c.exchange.Reports[i])

@@ -139,6 +139,7 @@ type Host struct {
 	Region      task.Region           // where its owner says that it is
 	Now         task.Millis           // when it asks, in cluster time
 	Referee     task.ProjectID        // it settles the disputes of this project, and does nothing else; 0: a volunteer's
+	CardWant    *uint16               // see protocol.Exchange
 	Place       int                   // of View.Power, from 1 on, whose power it takes; 0: that is not known
 	Meter       uint16                // the newest version that its client knows; 0: the first
 	MatrixSpeed uint32                // as it says itself, in GOP/s
