@@ -18,6 +18,7 @@ import (
 	"github.com/sheafgrid/sheaf/client"
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/lab/liar"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -28,6 +29,7 @@ const firstCheckpoint = 10_345 * time.Millisecond // between the agent's own dec
 type fakeSandbox struct {
 	mu      sync.Mutex
 	ran     []string // "module: args"
+	places  []sandbox.Place
 	running map[*sandbox.Hold]bool
 	most    int
 	deaf    bool // goes on when it is told to stop
@@ -39,6 +41,7 @@ func (s *fakeSandbox) Run(ctx context.Context, q sandbox.Request, onProgress fun
 		return sandbox.Outcome{}, err
 	}
 	s.mu.Lock()
+	s.places = append(s.places, q.Place)
 	s.ran = append(s.ran, string(module)+": "+strings.Join(q.Args, " "))
 	if s.running == nil {
 		s.running = map[*sandbox.Hold]bool{}
@@ -121,6 +124,10 @@ func (s *fakeSandbox) outcome(ctx context.Context, q sandbox.Request) (sandbox.O
 		return sandbox.Outcome{Exit: task.ExitUnreachable, Work: 3, Diagnostic: "oh\x1bno"}, nil
 	case "full":
 		return sandbox.Outcome{}, syscall.ENOSPC
+	case "too large":
+		if q.Place == sandbox.OnCard {
+			return sandbox.Outcome{}, offload.ErrFull
+		}
 	case "die":
 		return sandbox.Outcome{}, sandbox.ErrChildDied
 	case "terminated":

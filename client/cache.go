@@ -155,6 +155,18 @@ func (c *cache) take(ctx context.Context, d task.Digest, limit int64, fetch fetc
 	return f, err
 }
 
+// touch reports whether the cache has a file, without verifying it, and counts that as a use.
+func (c *cache) touch(d task.Digest) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.entries[d]
+	if e == nil || e.ready != nil || e.partial {
+		return false
+	}
+	e.used = time.Now()
+	return true
+}
+
 // open opens a file or directory of the cache whose size is known.
 func (c *cache) open(d task.Digest, size int64) (*cached, error) {
 	f, err := os.Open(c.path(d))

@@ -17,6 +17,7 @@ import (
 	"github.com/sheafgrid/sheaf/client/plan"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
+	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -28,7 +29,10 @@ func (r *run) start(ctx context.Context, h *held) {
 	h.stage, h.began, h.gauge, h.hold = plan.StageRunning, time.Now(), &gauge{saved: r.saved.has(h.attempt.ID)}, &sandbox.Hold{}
 	r.learned.declined.Began()
 	r.tell(EventStarted, h, "")
-	c := computation{run: r, attempt: &h.attempt, hold: h.hold, bundle: h.bundle, gauge: h.gauge}
+	c := computation{run: r, attempt: &h.attempt, hold: h.hold, bundle: h.bundle, gauge: h.gauge, place: sandbox.OnCPU}
+	if h.lanes > 0 {
+		c.place = sandbox.OnCard
+	}
 	r.workers.Go(func() { r.makeRoom(ctx, c.hold, c.attempt.Task.Setup.Cores()) })
 	r.work(func() func() error {
 		result, err := c.compute(ctx)
@@ -58,6 +62,7 @@ type computation struct {
 	hold    *sandbox.Hold
 	bundle  *bundle
 	gauge   *gauge
+	place   sandbox.Place
 	pieces  []*pieces // its inputs that are read in pieces
 	text    string    // how it ended, for people
 	log     *task.Log
@@ -123,6 +128,7 @@ func (r *run) tellWalls(landlock int) {
 
 func (c *computation) request() sandbox.Request {
 	q := sandbox.ForTask(&c.attempt.Task, nil)
+	q.Place = c.place
 	q.Stored = c.bundle.program.content()
 	q.Checkpoint, q.Hold = c.saved.of(c.attempt, c.cfg.Logger), c.hold
 	q.Checkpoint.Kept = func() { c.gauge.unsaved.Store(false) }
@@ -145,7 +151,7 @@ func (c *computation) request() sandbox.Request {
 		file.Origin += c.cfg.Dir // the agents of other clusters share the card, and a cluster can claim any digest
 		switch has := c.bundle.inputs[i]; {
 		case has.pieces != nil:
-			p := &pieces{run: c.run, in: in, list: has.pieces, early: map[int64]chan *cached{}}
+			p := c.readPieces(in, has.pieces)
 			c.pieces = append(c.pieces, p)
 			file.Content, file.Piece = nil, p.piece
 		case has.file != "":
@@ -180,7 +186,7 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 		if result != nil {
 			r.outputs.drop(onDisk(&result.Report))
 		}
-		if took, known := paceOf(&h.attempt.Task, went, went.Work, saved); known {
+		if took, known := h.pace(went, went.Work, saved); known {
 			r.learned.paces.GaveUp(took)
 		}
 		return r.settle(h, h.then, h.why)
@@ -188,14 +194,15 @@ func (r *run) computed(ctx context.Context, h *held, result *journal.Result, tex
 		h.stopping = false
 		r.counts.Computed++
 		r.trouble.computed()
-		if took, known := paceOf(&h.attempt.Task, went, result.Report.Work, saved); known {
+		if took, known := h.pace(went, result.Report.Work, saved); known {
 			r.learned.paces.Note(took)
 		}
 		if r.cfg.Succeeded != nil && result.Report.Exit == 0 {
 			r.cfg.Succeeded(h.subject(), func(name string, most int64) []byte { return r.outputs.read(&result.Report, name, most) })
 		}
 		return r.finish(h, result, EventComputed, text)
-	case stopped:
+	case stopped, errors.Is(err, offload.ErrLost), errors.Is(err, offload.ErrFull):
+		h.cardFull = h.cardFull || errors.Is(err, offload.ErrFull)
 		h.stage = plan.StageReady
 		return nil
 	case errors.Is(err, errDisk), fsutil.IsBusy(err), fsutil.IsNoSpace(err) && !errors.Is(err, sandbox.ErrNoNative): // running out of namespaces is ENOSPC too
@@ -307,6 +314,10 @@ type held struct {
 
 	lackedDisk uint64 // the disk limit under which it did not fit; 0: none
 
+	lanes    int       // see plan.Attempt; it does not change during a run
+	cardAt   time.Time // when it last could use the card; zero if it began on the CPU
+	cardFull bool      // it did not fit
+
 	stop     context.CancelFunc // of a fetch, a task or an upload; nil: none goes on
 	stopping bool
 	then     plan.Kind // what to do with it once it has stopped
@@ -384,7 +395,7 @@ func (h *held) ran(now time.Time) time.Duration {
 
 func (h *held) planned(now time.Time) plan.Attempt {
 	return plan.Attempt{
-		ID: h.attempt.ID, Project: h.attempt.Version.Project, Program: h.attempt.Task.Program,
+		ID: h.attempt.ID, Project: h.attempt.Version.Project, Program: h.paceKey(),
 		Platform: task.PlatformOf(h.attempt.Task.Meter), Memory: h.attempt.Task.Memory(), Cores: h.cores(),
 		Deadline: h.deadline, Term: time.Duration(min(max(h.attempt.Task.Limits.Deadline, 0), task.MaxDeadline)) * time.Millisecond,
 		Stage: h.stage, Cancelled: h.cancelled, Stopping: h.stopping, RetryAt: h.retryAt, Since: h.since, Progress: h.progress(now),

@@ -49,6 +49,7 @@ type coordinator struct {
 	taken    []task.AttemptID // what they took
 	kept     []task.AttemptID // of the last exchange
 	offer    offer            // of the last exchange
+	last     protocol.Exchange
 	drop     []task.AttemptID
 	wanted   []protocol.State
 	blobs    map[task.Digest][]byte
@@ -327,6 +328,10 @@ func (c *coordinator) exchange(x *protocol.Exchange) *protocol.ExchangeReply {
 	c.kept, reply.Drop, reply.States = x.Kept, c.drop, c.wanted
 	room := max(min(16+16*int(x.Facts.Cores), protocol.MaxHeld)-len(c.open), 0)
 	n := min(int(x.Want), len(c.waiting), room, protocol.MaxWanted)
+	if x.CardWant != nil { // such tests have only tasks with tensors
+		n = min(n, int(*x.CardWant))
+	}
+	c.last = *x
 	reply.Attempts = c.waiting[:n:n]
 	c.waiting = c.waiting[n:]
 	for _, a := range reply.Attempts {

@@ -14,6 +14,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/sandbox/imagedir"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -21,6 +22,11 @@ import (
 
 // ImageRoom is how many bytes of the disk a container image may take under some rules.
 func ImageRoom(r *plan.Rules) uint64 { return uint64(shareOut(r).cache) }
+
+// RoomText tells the owner how large a model may be.
+func RoomText(r *plan.Rules) string {
+	return fmt.Sprintf("Models and images of up to %s fit on the disk; for larger ones, raise disk_mib.", quantity.BytesText(ImageRoom(r)))
+}
 
 var errImageRoom = errors.New("the image needs more disk space than this machine offers; to change that, raise disk_mib")
 
@@ -69,14 +75,15 @@ func (r *run) fetch(ctx context.Context, h *held) error {
 	}
 	ctx, h.stop = forAttempt(ctx, &h.attempt)
 	h.stage = plan.StageFetching
+	onCard := h.lanes > 0
 	r.work(func() func() error {
-		b, err := r.gather(ctx, &h.attempt.Task)
+		b, err := r.gather(ctx, &h.attempt.Task, onCard)
 		return func() error { return r.fetched(ctx, h, b, err) }
 	})
 	return nil
 }
 
-func (r *run) gather(ctx context.Context, t *task.Task) (_ *bundle, err error) {
+func (r *run) gather(ctx context.Context, t *task.Task, onCard bool) (_ *bundle, err error) {
 	b := &bundle{}
 	defer func() {
 		if err != nil {
@@ -94,6 +101,9 @@ func (r *run) gather(ctx context.Context, t *task.Task) (_ *bundle, err error) {
 	}
 	for i := range t.Inputs {
 		in, err := r.gatherInput(ctx, t.Setup, &t.Inputs[i])
+		if err == nil && onCard && in.pieces != nil {
+			err = r.readPieces(&t.Inputs[i], in.pieces).preload(ctx)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("input %q: %w", t.Inputs[i].Path, err)
 		}
@@ -235,6 +245,26 @@ type pieces struct {
 	ahead  int64                  // how many pieces are fetched ahead now
 	early  map[int64]chan *cached // each delivers a piece that is fetched ahead, or nil if that failed
 	behind sync.WaitGroup         // what works on early pieces
+}
+
+func (r *run) readPieces(in *task.InputRange, list task.PieceList) *pieces {
+	return &pieces{run: r, in: in, list: list, early: map[int64]chan *cached{}}
+}
+
+// preload downloads the pieces that the cache lacks, so that a task does not occupy the card meanwhile.
+func (p *pieces) preload(ctx context.Context) error {
+	defer p.end()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for n := range task.Pieces(p.in.Length) {
+		if p.early[n] == nil && p.run.cache.touch(p.list.At(n)) {
+			continue
+		}
+		if err := p.piece(ctx, n, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // piece is a sandbox.InputFile's Piece. It waits until somebody answers or ctx ends.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sheafgrid/sheaf/client/journal"
 	"github.com/sheafgrid/sheaf/client/plan"
+	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
 )
 
@@ -41,11 +42,12 @@ func TestLearnsItsDays(t *testing.T) {
 // A task that went on from a state is learned as a whole.
 func TestLearnsFromParts(t *testing.T) {
 	work := task.Task{Program: task.Digest{1}, Limits: task.Limits{Work: 5000}}
-	if took, known := paceOf(&work, plan.Progress{}, 1000, true); known {
+	h := held{attempt: protocol.Attempt{Task: work}}
+	if took, known := h.pace(plan.Progress{}, 1000, true); known {
 		t.Errorf("it ended before anybody knew from where it went on, and took %+v", took)
 	}
 	want := plan.Pace{Program: work.Program, Took: 4 * time.Hour, Work: 1000, Limit: 5000}
-	if took, _ := paceOf(&work, plan.Progress{Ran: time.Hour, From: plan.Mark{Work: 750}}, 1000, true); took != want {
+	if took, _ := h.pace(plan.Progress{Ran: time.Hour, From: plan.Mark{Work: 750}}, 1000, true); took != want {
 		t.Errorf("a quarter took an hour, all of it %+v", took)
 	}
 }

@@ -208,6 +208,7 @@ func (r *run) exchange(rules plan.Rules, want int) (protocol.Exchange, []*held) 
 	}
 	x.StrictImages, x.Private = true, true
 	x.TensorRoom = uint64(shareOut(&rules).cache)
+	r.offerCard(&x)
 	x.Brief, x.KnownJobs, x.KnownProfile = true, r.knownJobs(time.Now()), r.profile.Changed
 	queue := r.planned(time.Now())
 	x.Prefer = r.learned.shares.Prefer(&rules, &queue, want)

@@ -154,11 +154,12 @@ func (l *learned) until(now time.Time) {
 
 const surelySaved = 5 * time.Minute // after how long a running task has been saved, if it can be
 
-// paceOf is what a task took until it ended after so much work, if it is known how far it was when it went on.
-func paceOf(t *task.Task, p plan.Progress, work uint64, saved bool) (took plan.Pace, known bool) {
+// pace is what a task took until it ended after so much work, if it is known how far it was when it went on.
+func (h *held) pace(p plan.Progress, work uint64, saved bool) (took plan.Pace, known bool) {
+	t := &h.attempt.Task
 	p.Work = work
 	return plan.Pace{
-		Program: t.Program, Job: t.Job, Took: p.Took(), Work: work, Limit: t.Limits.Work, Anew: !saved && p.Ran > surelySaved,
+		Program: h.paceKey(), Job: t.Job, Took: p.Took(), Work: work, Limit: t.Limits.Work, Anew: !saved && p.Ran > surelySaved,
 	}, p.Ran > 0
 }
 

@@ -51,12 +51,13 @@ func (r *run) notePartners(version uint32) {
 // other tasks already fill that part.
 func (r *run) checkDiskRoom(t *task.Task) error {
 	rules, size := r.Rules(), uint64(0)
+	keepsAll := t.Setup.HasWorkspace() || t.Limits.Tensors > 0
 	for _, in := range t.Inputs {
-		if in.Pieces.IsZero() || t.Setup.HasWorkspace() {
+		if in.Pieces.IsZero() || keepsAll {
 			size += uint64(in.Length)
 		}
 	}
-	if room := ImageRoom(&rules); t.Setup.HasWorkspace() && size > room {
+	if room := ImageRoom(&rules); keepsAll && size > room {
 		r.learned.declined.Note(time.Now())
 		return fmt.Errorf("inputs need %s of disk space, but this machine offers %s; to change that, raise disk_mib", quantity.BytesText(size), quantity.BytesText(room))
 	}

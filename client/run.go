@@ -44,6 +44,7 @@ type run struct {
 	farewell  protocol.Envelope // what Config.Farewell was given last
 	walls     sync.Once         // the owner was told how well the system holds programs
 	batch     batchRun
+	card      card
 }
 
 func newRun(a *Agent) *run {
@@ -104,7 +105,7 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 	}
 	r.hastenCall(now)
 	rules, revision := r.current()
-	machine, queue := r.machine(now, &rules), r.planned(now)
+	machine := r.machine(now, &rules)
 	if machine.Moved, err = r.moved(now, rules.When.Volume > 0); err != nil {
 		return false, err
 	}
@@ -114,7 +115,10 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 		machine.Moved = part.Transferred(r.cfg.Dir, r.traffic.Day, machine.Moved)
 	}
 	r.lendCard(now, rules, machine)
-	d := plan.Decide(now, rules, machine, queue)
+	if err := r.placeTasks(ctx, now, rules); err != nil {
+		return false, err
+	}
+	d := plan.Decide(now, rules, machine, r.planned(now))
 	r.learn(now, d.Free || d.Displaced)
 	r.free = d.Free
 	for i, h := range r.queue {
@@ -124,6 +128,9 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 		if action.Kind == plan.GiveBack && action.Reason.Code == plan.CodeTooLong {
 			r.learned.declined.Note(now)
 			r.learned.declined.Due = machine.Shared.Due
+		}
+		if action.Kind == plan.Forget && action.Reason.Code == plan.CodeCard {
+			r.card.refuse(now, &r.index[action.Attempt].attempt.Task)
 		}
 		if err := r.act(ctx, rules, action); err != nil {
 			return false, err
@@ -154,6 +161,7 @@ func (r *run) planned(now time.Time) plan.Queue {
 		a := h.planned(now)
 		a.NoRoom, a.TooLarge = noRoom[h], disk <= h.lackedDisk
 		a.Saved = a.Stage <= plan.StageHeld && r.saved.has(a.ID)
+		r.card.describe(h, &a)
 		r.batch.noteCompiled(h)
 		_, a.Overhead = r.overhead(h)
 		q.Attempts = append(q.Attempts, a)
@@ -164,8 +172,10 @@ func (r *run) planned(now time.Time) plan.Queue {
 
 const look = 2 * time.Second // how often the run decides again while it waits for an answer, so that its owner sees trouble
 
-// How often the run looks what else the machine does. Who comes back while a task runs has it within a second.
+// How often the run looks what else the machine does. Who comes back while a task runs has it within a second, and
+// likewise the card's memory, which takes a moment to free.
 const (
+	feelOften  = 250 * time.Millisecond
 	feelEvery  = 500 * time.Millisecond
 	feelSlowly = 5 * time.Second
 	beAwake    = 10 * time.Second
@@ -182,6 +192,8 @@ func (r *run) wait(ctx context.Context) error {
 	}
 	rules := r.Rules()
 	switch needs := rules.When.Needs() | rules.When.Card.Needs(); {
+	case needs&plan.SenseUser != 0 && r.card.Open:
+		most = feelOften
 	case needs&(plan.SenseUser|plan.SenseLoad) != 0 && r.has(plan.StageRunning):
 		most = feelEvery
 	case needs != 0 || rules.When.Card.NeedsHeat():

@@ -132,7 +132,7 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision) {
 		s := TaskStatus{
 			Subject: h.subject(), Stage: h.stage, Reason: h.reason, Deadline: h.deadline,
 			ProjectTitle: h.brief.Title, People: h.brief.People, Description: h.brief.Description, Picture: h.brief.Picture,
-			program: t.Program, began: h.began, limits: t.Limits, gauge: h.gauge, hold: h.hold, pace: r.learned.paces.Of(t.Program), reached: h.reached,
+			program: t.Program, began: h.began, limits: t.Limits, gauge: h.gauge, hold: h.hold, pace: r.learned.paces.Of(h.paceKey()), reached: h.reached,
 		}
 		s.Resumable = t.Setup.Space().Checkpoint || r.saved.has(h.attempt.ID)
 		if h.stage == plan.StageHeld {
@@ -144,6 +144,9 @@ func (r *run) publish(rules plan.Rules, revision uint64, d *plan.Decision) {
 	defer r.mu.Unlock()
 	s := &r.status
 	s.Enrolled, s.Rules, s.Revision, s.Reason, s.Barred = r.link.Enrolled, rules, revision, d.Reason, d.Barred
+	if d.Reason.Text == task.ReasonImage.Sentence() {
+		s.Reason.Text += " " + RoomText(&rules)
+	}
 	s.Tasks = tasks
 	s.Counts = r.counts
 	s.Members = r.link.Members

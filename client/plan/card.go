@@ -73,3 +73,41 @@ func CardRests(now time.Time, r Rules, m Machine) Reason {
 	}
 	return Reason{}
 }
+
+// CardDisk replaces DefaultDisk when the owner turns the card on. It has room for a model of 8 billion bytes.
+const CardDisk = 20 << 30
+
+// CardLanes is how many tasks use a card at once, if they fit: one can prepare its next list while the other's runs.
+const CardLanes = 2
+
+const cardGain = 1000 // how many times as fast as a core a card may be
+
+// rank orders attempts for cores. Those on the card go first, because it would stand idle without them.
+func (a *Attempt) rank() time.Time {
+	if a.Lanes > 0 {
+		return time.Time{}
+	}
+	return a.Deadline
+}
+
+// slowOnCPU reports whether a core may be unable to do a task in time. It does about four units of work a nanosecond.
+func (a *Attempt) slowOnCPU() bool {
+	return a.Lanes == 0 && time.Duration(a.Progress.Limit/4) > min(a.Progress.Wall, a.Term/2)
+}
+
+// queueForCard sets aside the tasks for which the card has no room yet, so that others get the cores.
+func (p *planner) queueForCard() {
+	free := CardLanes
+	for i := range p.queue.Attempts {
+		if a := &p.queue.Attempts[i]; a.started() {
+			free -= a.Lanes
+		}
+	}
+	p.each(StageReady, func(i int, a *Attempt) {
+		free -= a.Lanes
+		if a.Lanes > 0 && free < 0 {
+			p.parked[i] = true
+			p.why[i] = because(CodeWaiting, "Ready; waiting for other tasks to leave the GPU.")
+		}
+	})
+}

@@ -64,3 +64,40 @@ func TestPresetsLeaveTheCardAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestTasksQueueForTheCardAndLeaveTheCoresToOthers(t *testing.T) {
+	const ready, running = plan.StageReady, plan.StageRunning
+	for _, c := range []struct {
+		name   string
+		stages []plan.Stage
+		lanes  []int
+		want   string
+	}{
+		{"two large ones", []plan.Stage{ready, ready, ready}, []int{2, 2, 0}, "start 1, start 3"},
+		{"three small ones", []plan.Stage{ready, ready, ready}, []int{1, 1, 1}, "start 1, start 2"},
+		{"the queue blocks no download", []plan.Stage{running, ready, ready, plan.StageAccepted}, []int{2, 2, 2, 0}, "fetch 4"},
+		{"the card gets a core", []plan.Stage{running, running, ready}, []int{0, 0, 2}, "hold 2, start 3"},
+		{"but only if it has room", []plan.Stage{running, running, ready}, []int{0, 2, 2}, ""},
+	} {
+		queue := plan.Queue{Attempts: stages(c.stages...), Contact: plan.Contact{Busy: true}}
+		for i, lanes := range c.lanes {
+			queue.Attempts[i].Lanes = lanes
+		}
+		if got := did(plan.Decide(noon, open(), machine(), queue)); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestTheCardHasItsOwnQueueOfDeadlines(t *testing.T) {
+	rules, queue := open(), plan.Queue{Attempts: stages(plan.StageReady, plan.StageReady, plan.StageReady), Contact: plan.Contact{Busy: true}}
+	rules.Cores = 8
+	queue.Paces.Note(plan.Pace{Took: 4 * time.Minute})
+	for i := range queue.Attempts {
+		queue.Attempts[i].Lanes = plan.CardLanes
+		queue.Attempts[i].Deadline = in(10 * time.Minute)
+	}
+	if got := did(plan.Decide(noon, rules, machine(), queue)); got != "give back 3, start 1" {
+		t.Error(got)
+	}
+}

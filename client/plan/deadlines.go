@@ -52,6 +52,11 @@ func (p *planner) estimate(i int, a *Attempt) {
 	habits, pace := &p.queue.Habits, p.queue.Paces.Of(a.Program)
 	left, known := pace.Left(&a.Progress, a.Saved)
 	took, _ := p.queue.Paces.expect(a)
+	loads, width := p.loads, a.width()
+	if a.Lanes > 0 {
+		loads, width = p.lanes[:], a.Lanes
+		p.hurry[i] = true
+	}
 	switch {
 	case !known && !a.begun():
 		least := habits.Lasts(a.guess())
@@ -68,8 +73,8 @@ func (p *planner) estimate(i int, a *Attempt) {
 		}
 		return
 	}
-	slices.Sort(p.loads)
-	lanes := p.loads[:min(a.width(), len(p.loads))]
+	slices.Sort(loads)
+	lanes := loads[:min(width, len(loads))]
 	load := slices.Max(lanes) + p.machine.Shared.lasts(left, a.width())
 	lasts, latest, alone := habits.atWorst(load), a.Deadline, habits.atWorst(p.machine.Shared.lasts(left, a.width()))
 	switch {
@@ -128,7 +133,11 @@ func (a *Attempt) begun() bool { return a.started() || a.Saved }
 
 // guess is how long a task of a new program takes, at least: a quarter of its limit, at a nanosecond an instruction.
 func (a *Attempt) guess() time.Duration {
-	return time.Duration(min(a.Progress.Limit, uint64(a.Progress.Wall))) / 4
+	least := a.Progress.Limit
+	if a.Lanes > 0 {
+		least /= cardGain
+	}
+	return time.Duration(min(least, uint64(a.Progress.Wall))) / 4
 }
 
 // awaitsCore reports whether an attempt could start or resume if it had a core.
@@ -143,8 +152,7 @@ func (p *planner) yield(going []int, free int) map[int]bool {
 	}
 	yields, taken := map[int]bool{}, p.taken
 	defer func() { p.taken = taken }()
-	for _, i := range p.order {
-		a := &p.queue.Attempts[i]
+	for i, a := range p.undecided {
 		if !p.hurry[i] || !p.awaitsCore(a) || !p.fits(i) {
 			continue
 		}
@@ -156,7 +164,7 @@ func (p *planner) yield(going []int, free int) map[int]bool {
 			continue
 		}
 		last := len(going) - 1
-		if last < 0 || p.queue.Attempts[going[last]].Deadline.Sub(a.Deadline) < worthIt {
+		if last < 0 || p.queue.Attempts[going[last]].rank().Sub(a.rank()) < worthIt {
 			break
 		}
 		yields[going[last]], going = true, going[:last]
@@ -189,9 +197,9 @@ func (p *planner) rush() {
 func (p *planner) due(i int) time.Time {
 	a := &p.queue.Attempts[i]
 	if a.Stage == StageHeld {
-		return a.Deadline.Add(-worthIt)
+		return a.rank().Add(-worthIt)
 	}
-	return a.Deadline
+	return a.rank()
 }
 
 type tight struct {

@@ -1,18 +1,26 @@
 package plan
 
-// park sets aside the tasks that have begun, but exceed a limit that the owner has lowered since. As in a pause, they keep
-// their progress. Other tasks use their cores meanwhile.
+// park sets aside the tasks that have begun, but exceed a limit that the owner has lowered since, and those that have
+// lost the card. As in a pause, they keep their progress. Other tasks use their cores meanwhile.
 func (p *planner) park() {
 	for i, a := range p.undecided {
 		why := p.rules.tooSmall(a, p.machine)
 		if why.Code == "" || a.Stopping || a.computed() {
 			continue
 		}
-		if !p.now.Before(a.Deadline) {
+		switch {
+		case why.Code == CodeCard && !p.now.Before(a.CardUntil):
+			p.act(Forget, i, why) // a report would use up one of its attempts, and keep it from coming back with the card
+			continue
+		case !p.now.Before(a.Deadline):
 			p.act(GiveBack, i, why)
 			continue
+		case why.Code == CodeCard:
+			why.Text += " It goes back to the cluster in " + span(a.CardUntil.Sub(p.now)) + "."
+			p.wake(a.CardUntil)
+		default:
+			why.Text += " It will continue if you raise the limit before its deadline."
 		}
-		why.Text += " It will continue if you raise the limit before its deadline."
 		p.parked[i], p.why[i] = true, why
 		p.wake(a.Deadline)
 

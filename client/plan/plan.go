@@ -7,6 +7,7 @@
 //   - No more cores are in use at once than the rules and the machine allow.
 //   - Tasks start in the order of their deadlines, and none after its own. One that would be late goes
 //     before others that have time. While some need several cores, all take turns instead (see pack).
+//     Tasks on a graphics card go first.
 //   - A task that this machine would not finish in time is given back early, so that another can compute
 //     it. One that runs goes on as long as it would still be done before anybody else.
 //   - A task that has begun survives limits that are lowered below its needs, until its deadline.
@@ -57,6 +58,7 @@ func Decide(now time.Time, rules Rules, machine Machine, queue Queue) Decision {
 	p.freeMemory()
 	p.park()
 	p.foresee()
+	p.queueForCard()
 	p.pack()
 	p.stop()
 	p.rush()
@@ -92,11 +94,12 @@ type planner struct {
 	barred Reason // why no transfer may begin; empty: they may
 	cut    bool   // and running ones must stop
 
-	order    []int           // attempts by deadline; those that are urgent before the others
-	hurry    map[int]bool    // urgent ones
-	parked   map[int]bool    // waiting for the owner to raise a limit
-	brief    map[int]bool    // done within moments, so they keep their place among urgent ones
-	loads    []time.Duration // what each core has to do, as far as it is known
+	order    []int                    // attempts by deadline; those that are urgent before the others
+	hurry    map[int]bool             // urgent ones
+	parked   map[int]bool             // waiting for the card, or for the owner to raise a limit
+	brief    map[int]bool             // done within moments, so they keep their place among urgent ones
+	loads    []time.Duration          // what each core has to do, as far as it is known
+	lanes    [CardLanes]time.Duration // likewise of the card
 	tight    tight
 	packed   bool // pack has decided which tasks run
 	why      []Reason
@@ -119,7 +122,7 @@ func (p *planner) inOrder() {
 	}
 	slices.SortFunc(p.order, func(i, k int) int {
 		a, b := &p.queue.Attempts[i], &p.queue.Attempts[k]
-		return cmp.Or(a.Deadline.Compare(b.Deadline), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(a.rank().Compare(b.rank()), a.Deadline.Compare(b.Deadline), cmp.Compare(a.ID, b.ID))
 	})
 }
 

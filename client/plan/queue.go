@@ -60,6 +60,8 @@ type Attempt struct {
 	NoRoom    bool      // its inputs do not fit on the disk until other tasks have ended
 	TooLarge  bool      // its files do not fit within the disk limit, even alone
 	Saved     bool      // a state is on the disk, from which it goes on if it is stopped
+	Lanes     int       // of CardLanes that it uses; 0: it runs on the CPU
+	CardUntil time.Time // if it came for the card: how long it may wait for that, in case the CPU cannot take over
 	Progress  Progress
 }
 
@@ -175,6 +177,7 @@ const (
 	CodeMemory     Code = "memory"      // it needs more than is offered
 	CodeCores      Code = "cores"       // it needs more cores than are offered
 	CodeDisk       Code = "disk"        // it needs more disk space than is offered
+	CodeCard       Code = "gpu"         // it needs the graphics card
 	CodeCancelled  Code = "cancelled"   // its result is not needed
 	CodeExpired    Code = "expired"     // its deadline passed before it began
 	CodeTooMany    Code = "too_many"    // more run than are allowed now

@@ -315,7 +315,7 @@ func (r *Rules) refuses(a *Attempt, m *Machine) Reason {
 		return because(CodeNotAllowed, "The task's program is native, and native programs from %s are not allowed on this machine.", a.Project)
 	case a.Platform.Native() && a.Platform != m.Platform:
 		return because(CodeNotAllowed, "The task's program is built for %s on %s, which this machine cannot run.", a.Platform.OS, a.Platform.Arch)
-	case a.begun() && !r.Finishing: // see park
+	case (a.begun() || !a.CardUntil.IsZero()) && !r.Finishing: // see park
 		return Reason{}
 	}
 	return r.tooSmall(a, m)
@@ -325,7 +325,9 @@ func (r *Rules) refuses(a *Attempt, m *Machine) Reason {
 func (r *Rules) tooSmall(a *Attempt, m *Machine) Reason {
 	switch {
 	case a.TooLarge:
-		return because(CodeDisk, "The task needs more disk space than this machine offers.")
+		return because(CodeDisk, "The task needs more disk space than this machine offers (%s).", quantity.BytesText(r.Room()))
+	case !a.CardUntil.IsZero() && (a.Memory > m.Offers(r) || a.slowOnCPU()):
+		return because(CodeCard, "The task cannot use the GPU now, and would need too much memory or time without it.")
 	case a.Cores > max(min(r.Cores, m.Cores), 1) && r.Cores > 0:
 		return because(CodeCores, "The task needs %d cores, but this machine offers %d.", a.Cores, min(r.Cores, m.Cores))
 	case a.Memory > m.Offers(r) && r.Memory > 0:
