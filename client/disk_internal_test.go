@@ -30,6 +30,13 @@ func TestDiskIsSharedOut(t *testing.T) {
 	}
 }
 
+func TestACardsDiskHoldsAn8BModel(t *testing.T) {
+	r := plan.Rules{Disk: plan.CardDisk, Partners: plan.Partners{On: true}}
+	if room := ImageRoom(new(r.Of(task.ClusterID{}))); room < 9e9 {
+		t.Errorf("models may have only %d bytes", room)
+	}
+}
+
 func TestFullDiskSaysWhatToDo(t *testing.T) {
 	err := diskError(&fs.PathError{Op: "write", Path: "cache/x", Err: syscall.ENOSPC})
 	if !errors.Is(err, errDisk) || !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "is full. Free some space") {

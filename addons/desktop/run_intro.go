@@ -109,7 +109,7 @@ func sayAllowed(a *app, rules plan.Rules, projects []control.Project) {
 		a.Say("Native programs, which are isolated only by the kernel, are allowed for %s.", strings.Join(rules.Native, ", "))
 	}
 	if rules.When.Card.Allowed {
-		a.Say("Tasks may run models on the GPU. To turn that off: sheaf client set gpu=no")
+		a.Say("Tasks may run models on the GPU. %s To turn that off: sheaf client set gpu=no", settings.CardTerms)
 	}
 	if len(rules.Weights) > 0 {
 		a.Say("Work is divided by weight: %s.", control.WeightsText(rules.Weights))

@@ -193,3 +193,27 @@ func TestWhyNobodyAnswers(t *testing.T) {
 		}
 	}
 }
+
+func TestTheGPURaisesOnlyADefaultDiskLimit(t *testing.T) {
+	for changes, want := range map[string]uint64{
+		"gpu=yes": plan.CardDisk, "gpu=no": plan.DefaultDisk, "disk_mib=2048; gpu=yes": 2 << 30,
+		"disk_mib=10240 gpu=yes": plan.DefaultDisk, "gpu=yes; disk_mib=10240; gpu=always": plan.DefaultDisk,
+	} {
+		var r plan.Rules
+		for words := range strings.SplitSeq(changes, ";") {
+			var c Change
+			for word := range strings.FieldsSeq(words) {
+				name, value, _ := strings.Cut(word, "=")
+				c.Set = append(c.Set, Setting{Name: name, Value: value})
+			}
+			changed, err := c.Apply(r, &plan.Machine{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			r = changed
+		}
+		if r.Room() != want {
+			t.Errorf("%s: %d bytes, want %d", changes, r.Room(), want)
+		}
+	}
+}

@@ -23,6 +23,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/sandbox/child"
 	"github.com/sheafgrid/sheaf/internal/sandbox/offload"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 // checkSandbox runs a task, and reports which protections hold. Weak isolation does not keep a machine from computing,
@@ -136,7 +137,7 @@ func (d Doctor) checkGPUs(ctx context.Context, r plan.Rules, running *control.Ca
 		f.Remedy = "To allow it: sheaf client set gpu=yes"
 		return f
 	case running == nil:
-		return passed(name, "%s is allowed", best.Name)
+		return passed(name, "%s is allowed. %s", best.Name, client.RoomText(new(r.Of(task.ClusterID{}))))
 	case running.Failed:
 		return failed(name, errors.New(running.Summary()),
 			"To try again: sheaf client set gpu=no, then gpu=yes. A service must first be given access to the GPU: see docs/use/graphics-cards.md")

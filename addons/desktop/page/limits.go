@@ -99,10 +99,10 @@ func groups(processors int) []group {
 			text("solar_meter", "Solar meter", "A file, or a URL on your network. For JSON, add a field name.", "None"),
 		}},
 		{Title: "Graphics card", Unfolds: []string{"gpu"}, Fields: []field{
-			pick("gpu", "Tasks may use the GPU", "Used for language models.", "", []choice{{"no", "Never"}, {"yes", "Yes"}, {"always", "Even an emulated one"}}),
+			pick("gpu", "Tasks may use the GPU", "Used for language models. "+settings.CardTerms, "", []choice{{"no", "Never"}, {"yes", "Yes"}, {"always", "Even an emulated one"}}),
 			toggle("gpu_in_use", "Also while you use the machine", ""),
 			toggle("gpu_on_battery", "Also on battery", ""),
-			pick("gpu_celsius", "Stop using the GPU at", "Tasks continue on the CPU.", " °C", numbers(" °C", 60, 70, 80, 90), noLimit),
+			pick("gpu_celsius", "Stop using the GPU at", "Tasks continue on the CPU, or wait.", " °C", numbers(" °C", 60, 70, 80, 90), noLimit),
 		}},
 	}
 }

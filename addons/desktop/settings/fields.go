@@ -217,7 +217,7 @@ func gpuCelsius(heat *int) field {
 	if *heat == plan.AnyHeat {
 		value = anyValue
 	}
-	return field{"gpu_celsius", "GPU temperature at which tasks fall back to the CPU", value, func(v string) error {
+	return field{"gpu_celsius", "GPU temperature at which tasks leave the GPU", value, func(v string) error {
 		err := whole(v, anyValue, "°C", heat)
 		switch {
 		case err != nil:

@@ -32,5 +32,5 @@ func describeCard(s client.CardStatus, now time.Time) *control.Card {
 
 // CardEvent tells the owner why tasks continue without the graphics card.
 func CardEvent(why error) client.Event {
-	return client.Event{Kind: client.EventCard, Text: fmt.Sprintf("The GPU is not being used: %v. Tasks continue on the CPU. To learn more: sheaf client doctor", why)}
+	return client.Event{Kind: client.EventCard, Text: fmt.Sprintf("The GPU is not being used: %v. Tasks continue on the CPU if they can. To learn more: sheaf client doctor", why)}
 }
