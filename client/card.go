@@ -43,9 +43,10 @@ func (r *run) lendCard(now time.Time, rules plan.Rules, m plan.Machine) {
 	} else if c.Allowed {
 		mode = offload.Hardware
 	}
+	r.card.Rests = rests
 	if r.cfg.Card != nil {
 		r.cfg.Card.Allow(mode, rests.Code == "", rules.Memory)
-		r.card.CardStatus = CardStatus{r.cfg.Card.Status(), rests}
+		r.card.Status = r.cfg.Card.Status()
 	}
 	offer := r.card.room(now)
 	if offer != r.card.offer {
@@ -65,6 +66,11 @@ func (c *card) room(now time.Time) uint64 {
 		return min(c.Memory, c.tooLarge-1)
 	}
 	return c.Memory
+}
+
+// away reports whether the card rests or is being tested, and so may soon be back.
+func (c *card) away() bool {
+	return c.offer == 0 && c.Err == nil && c.Rests.Code != plan.CodeNotAllowed
 }
 
 // refuse keeps tasks like one that was handed back away for a while, unless the card was only resting.
@@ -99,10 +105,13 @@ func (c *card) lanes(h *held) int {
 // placeTasks puts every task on the card that can use it. A task changes places by going back to its checkpoint.
 func (r *run) placeTasks(ctx context.Context, now time.Time, rules plan.Rules) error {
 	for _, h := range r.queue {
-		lanes := r.card.lanes(h)
-		beganOnCPU := h.cardAt.IsZero() && !h.began.IsZero()
-		if lanes > 0 && !beganOnCPU {
+		t, lanes := &h.attempt.Task, r.card.lanes(h)
+		fresh := h.cardAt.IsZero() && h.began.IsZero()
+		switch {
+		case lanes > 0 && (fresh || !h.cardAt.IsZero()):
 			h.cardAt = now
+		case fresh && r.card.away() && t.Limits.Tensors > 0 && t.Memory() > rules.Memory:
+			h.cardAt = now // it came for the card, perhaps before a restart
 		}
 		if h.stage != plan.StageRunning && h.stage != plan.StageHeld {
 			h.lanes = lanes
@@ -125,7 +134,7 @@ func (c *card) describe(h *held, a *plan.Attempt) {
 		a.Memory -= min(h.attempt.Task.Limits.Tensors, task.MaxTensors)
 	}
 	a.CardUntil = h.cardAt
-	if !h.cardAt.IsZero() && c.Rests.Code != "" && c.Rests.Code != plan.CodeNotAllowed {
+	if !h.cardAt.IsZero() && c.away() {
 		a.CardUntil = h.cardAt.Add(cardPatience)
 	}
 }

@@ -152,6 +152,21 @@ func TestATaskFollowsTheCard(t *testing.T) {
 	}
 }
 
+func TestARestartedClientWaitsForItsCard(t *testing.T) {
+	story(t, func(w *world) {
+		p, id := w.withCard(), w.model(12<<30, muchWork, "say", "3m", "answers")
+		w.start()
+		time.Sleep(time.Minute)
+		w.stop()
+		p.setOwner(true)
+		w.start()
+		time.Sleep(time.Minute)
+		p.setOwner(false)
+		w.untilReported(id)
+		w.wantPlaces(sandbox.OnCard, sandbox.OnCard)
+	})
+}
+
 func TestACardThatOnlyKeepsWeightsIsFreedAtOnce(t *testing.T) {
 	story(t, func(w *world) {
 		p := w.withCard()
