@@ -97,7 +97,7 @@ func (s *Trust) convictAccount(stage task.StageID, i uint64, host task.HostID, r
 	j, h := s.work.jobOf(stage), s.registry.hosts.At(host)
 	c := Conviction{
 		Publisher: j.Account, Account: h.Account, Version: s.work.versionOf(stage),
-		Blameless: (h.Facts.Arch != r.Arch || s.work.boincApp(stage) != nil && h.Facts.CPU != r.CPU) && !r.Rejects,
+		Blameless: (h.Facts.Arch != r.Arch || s.work.boincApp(stage) != nil && h.Facts.CPU != r.CPU) && (!r.Rejects || s.work.onTensors(stage)),
 		Finding:   Finding{Job: j.ID, Level: s.work.stages.At(stage).Level, Index: i, Returned: returned, Accepted: r.vote().Output, At: s.cluster.Now},
 	}
 	if s.work.Native(stage) {

@@ -114,9 +114,12 @@ func (s *Trust) filter(slot uint32) (judged bool) {
 		return true
 	}
 	if s.work.spotChecked(stage) {
-		streak := h.Streak
-		if s.work.outvoted(stage, a.Host) {
+		streak, onTensors := h.Streak, s.work.onTensors(stage)
+		switch {
+		case s.work.outvoted(stage, a.Host), onTensors && a.Exit != 0: // no single request can disprove an error
 			streak = 0
+		case onTensors && s.work.stages.At(stage).Sampling.Round == 0: // a host gets too few such tasks for a streak
+			streak = validation.Experienced
 		}
 		s.drawCheck(slot, streak)
 		if h.Streak >= validation.Experienced {

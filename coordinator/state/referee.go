@@ -63,7 +63,7 @@ func (s *Trust) refereeResult(stage task.StageID, i uint64) (ruling uint32) {
 // refereed reports whether a stage has a referee that can be waited for: one with a kind of processor, or, where that
 // is "", any.
 func (s *Trust) refereed(stage task.StageID, processor string) bool {
-	if s.work.Native(stage) {
+	if s.work.Native(stage) || s.work.onTensors(stage) {
 		return false
 	}
 	wait := refereeWait

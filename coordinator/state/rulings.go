@@ -56,6 +56,10 @@ func (s *jobTable) Exact(stage task.StageID) bool {
 	return s.SpreadOf(stage) == 0 && !s.proved(stage)
 }
 
+// onTensors reports whether a stage may take a referee days for each task. The referee then recomputes single requests,
+// which can prove a result wrong, but not right. Only cluster version 5 has such stages.
+func (s *jobTable) onTensors(stage task.StageID) bool { return s.limitsOf(stage).Tensors > 0 }
+
 // Rule carries out a referee's rulings.
 type Rule struct {
 	Request `msgpack:"q"`
@@ -130,8 +134,17 @@ func (s *Work) uncorrected(stage task.StageID) []uint64 {
 // rule records a ruling and enforces it. A referee that has no answer does not overrule one that had.
 func (s *Trust) rule(stage task.StageID, r Ruling) {
 	t, was := s.work.taskAt(stage, r.Index), s.work.ruling(stage, r.Index)
-	if r.Outcome.Output.IsZero() && (was != nil || t.State != TaskLive) {
+	abstains := r.Outcome.Output.IsZero()
+	if abstains && (t.State != TaskLive || was != nil && !s.needsReferee(stage, r.Index)) {
 		return
+	}
+	if s.work.onTensors(stage) {
+		if final, contradicted := s.finalResult(stage, r.Index); abstains && contradicted {
+			r.Outcome, r.Rejects = *final, true
+		}
+		if r.Rejects && s.work.spotChecked(stage) { // drawCheck passes over tasks with rulings
+			s.work.setQuorum(stage, r.Index, 2)
+		}
 	}
 	if t.State == TaskFailed {
 		r.Forgiven = t.Tries
@@ -242,9 +255,10 @@ func (s *Trust) defers(stage task.StageID, i uint64) bool {
 	return true
 }
 
-// needsReferee reports whether a task is disputed, and a referee is present that has not been asked yet.
+// needsReferee reports whether a task is disputed, and a referee is present that has not had its last word.
 func (s *Trust) needsReferee(stage task.StageID, i uint64) bool {
-	return (s.contested(stage, i) || s.overturnsFinal(stage, i)) && s.work.ruling(stage, i) == nil &&
+	r := s.work.ruling(stage, i)
+	return (s.contested(stage, i) || s.overturnsFinal(stage, i)) && (r == nil || r.Rejects && s.work.onTensors(stage)) &&
 		s.work.taskAt(stage, i).Tries < mostTries && (s.work.Attended(stage, s.cluster.Now) || s.HostMayRule(stage, i))
 }
 
@@ -282,15 +296,28 @@ func (s *Trust) contested(stage task.StageID, i uint64) bool {
 
 // overturnsFinal reports whether a task repeats a released task, and a volunteer has returned another result for it.
 // If a referee has already contradicted the released result, any result counts, or a colluder could repeat the lie.
+// Once a ruling at this task has rejected the released result, votes may replace it.
 func (s *Trust) overturnsFinal(stage task.StageID, i uint64) bool {
-	j := s.work.jobOf(stage)
-	if i >= uint64(len(j.Exams)) || j.Exams[i].Was == nil {
+	final, contradicted := s.finalResult(stage, i)
+	if final == nil {
+		return false
+	}
+	if r := s.work.ruling(stage, i); r != nil && r.Rejects && r.Outcome == *final && s.work.onTensors(stage) {
 		return false
 	}
 	for _, a := range s.votesOf(s.work.taskAt(stage, i)) {
-		if e := j.Exams[i]; *e.Was != a.outcome() || slices.Contains(s.work.uncorrected(j.Of), e.Index) {
+		if *final != a.outcome() || contradicted {
 			return true
 		}
 	}
 	return false
+}
+
+// finalResult returns the released result that a task repeats, or nil.
+func (s *Trust) finalResult(stage task.StageID, i uint64) (_ *protocol.Outcome, contradicted bool) {
+	j := s.work.jobOf(stage)
+	if i >= uint64(len(j.Exams)) || j.Exams[i].Was == nil {
+		return nil, false
+	}
+	return j.Exams[i].Was, slices.Contains(s.work.uncorrected(j.Of), j.Exams[i].Index)
 }
