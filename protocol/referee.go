@@ -1,6 +1,10 @@
 package protocol
 
-import "github.com/sheafgrid/sheaf/task"
+import (
+	"fmt"
+
+	"github.com/sheafgrid/sheaf/task"
+)
 
 // These are the messages of referees, which cluster version 4 introduced. A job's referees are its publisher and the
 // keys that the operator has named. docs/trust/results.md explains the rules.
@@ -89,8 +93,30 @@ type Ruling struct {
 	Index   uint64  `msgpack:"i" json:"index"`
 	Outcome Outcome `msgpack:"o" json:"outcome"` // the referee's own result
 	Work    uint64  `msgpack:"w,omitempty" json:"work,omitempty"`
-	// Rejects means that Outcome is instead a volunteer's result, which the job's proof or compare program has rejected.
+	// Rejects means that Outcome is instead a volunteer's result, which has a wrong answer to a request, or which the
+	// job's proof or compare program has rejected.
 	Rejects bool `msgpack:"x,omitempty" json:"rejects,omitempty"`
+}
+
+// AnswersOutput is the output of a model's task, with a line for each request.
+const AnswersOutput = task.OutputDir + "answers.jsonl"
+
+// RivalsPath is the path of a task's Rivals.
+func RivalsPath(job task.JobID, index uint64) string {
+	return fmt.Sprintf("%s/levels/0/tasks/%d/rivals", JobPath(job), index)
+}
+
+// Rivals tells a referee the first request, from 0, that the results of a model's task answer differently. It is empty
+// if there is none.
+type Rivals struct {
+	Request uint32  `json:"request"`
+	Results []Rival `json:"results,omitempty"`
+}
+
+// Rival is one of those results, with the digest of its line for that request.
+type Rival struct {
+	Outcome Outcome     `json:"outcome"`
+	Answer  task.Digest `json:"answer"`
 }
 
 // EndSample ends the sampling of one level of a job. The level is then released, unless the referee has given up.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash"
+	"slices"
 	"sort"
 	"strings"
 )
@@ -59,6 +60,11 @@ func (l OutputList) Encode() []byte {
 
 // Digest is the digest of the canonical form.
 func (l OutputList) Digest() Digest { return Sum(l.Encode()) }
+
+// Index returns the place of the file with a name, or -1.
+func (l OutputList) Index(name string) int {
+	return slices.IndexFunc(l, func(f OutputFile) bool { return f.Name == name })
+}
 
 // Size is the sum of the outputs' sizes, in bytes.
 func (l OutputList) Size() int64 {

@@ -23,6 +23,14 @@ func (s *Server) taskView(r *http.Request) (any, error) {
 	return s.Views.Task(r.Context(), l, index)
 }
 
+func (s *Server) rivals(r *http.Request) (any, error) {
+	l, index, err := s.task(r)
+	if err != nil {
+		return nil, err
+	}
+	return s.Views.Rivals(r.Context(), l, index)
+}
+
 func (s *Server) dispute(r *http.Request) (any, error) {
 	id, err := answer.PathNumber(r, "attempt", 64)
 	if err != nil {

@@ -100,6 +100,7 @@ var operations = []operation{
 	{route: "GET /v1/jobs/{job}/levels/{level}/sheaves", summary: "The sheaves of a level: bundles of results with their evidence", answer: protocol.SheafPage{}, page: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/tasks/{index}/files/{file}", summary: "The bytes of one released output", answer: octets, query: []string{"accepted"}, anyone: true},
 	{route: "GET /v1/jobs/{job}/levels/{level}/tasks/{index}/log", summary: "The unchecked end of what a stopped task printed, for the job's publisher", answer: protocol.TaskLog{}, signed: byPublisher},
+	{route: "GET /v1/jobs/{job}/levels/{level}/tasks/{index}/rivals", summary: "The first request that the results of a model's task answer differently", answer: protocol.Rivals{}, query: []string{"accepted"}, signed: bySampler},
 	{route: "GET /v1/jobs/{job}/levels/{level}/stopped", summary: "Undecided tasks whose attempts were stopped lately, for the job's publisher; unchecked", answer: []protocol.ResultView{}, signed: byPublisher},
 	{route: "GET /v1/kept", summary: "Jobs and chains that have ended and are not forgotten, 1,000 at a time", answer: protocol.KeptPage{}, query: []string{"project", "publisher", "ended_before", "goes_before", "from"}, anyone: true},
 	{route: "GET /v1/hosts", summary: "Machines of the volunteers who want to be listed, and those of the reader's account; the operator sees all", answer: []protocol.HostView{}, query: []string{"retired"}, anyone: true},

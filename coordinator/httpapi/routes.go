@@ -74,6 +74,8 @@ func (s *Server) readings() map[string]answer.Reading {
 		pathLevel + "/stopped":           s.stopped,
 		pathLevel + "/tasks/{index}/log": s.taskLog,
 
+		pathLevel + "/tasks/{index}/rivals": s.rivals,
+
 		pathJob + "/disagreement": s.disagreement,
 		protocol.PathDocket:       s.docket,
 		protocol.PathRunning:      func(r *http.Request) (any, error) { return s.Views.Running(s.Signer(r)), nil },
