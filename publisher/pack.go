@@ -89,7 +89,7 @@ func (pl *planner) pack(ctx context.Context, plan *Plan) (*Plan, error) {
 	case err == nil:
 		if !pl.Checked {
 			packed.Spec.Check = pl.Check
-			packed.Spec.Check = cheapest(&packed.Spec)
+			packed.Spec.Check = cheapest(packed)
 		}
 		return packed, nil
 	case pl.ChunkSize == ChunkAuto:

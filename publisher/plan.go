@@ -12,6 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/numeric"
 	"github.com/sheafgrid/sheaf/publisher/software"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/task/indexing"
 	"github.com/sheafgrid/sheaf/validation"
@@ -30,7 +31,8 @@ type Plan struct {
 	Strict   bool     // the job file chose a bound; see protocol.Refereeing
 	Warnings []string // what its author should know of the job file and the others, for people
 
-	WantsContents bool // it is a trial, and the planner needs Trial.Contents
+	Requests      uint64 // the lines of a file of requests for a model
+	WantsContents bool   // it is a trial, and the planner needs Trial.Contents
 
 	Environment *software.Environment // nil unless one was built
 	Models      []software.Package    // with the start of each one's commit as its version
@@ -177,7 +179,7 @@ func (pl *planner) assemble(ctx context.Context) (*Plan, error) {
 		return nil, err
 	}
 	if !pl.Checked {
-		p.Spec.Check = cheapest(&p.Spec)
+		p.Spec.Check = cheapest(p)
 	}
 	if err := pl.lastRound(&p.Spec).Validate(); err != nil {
 		return nil, pl.invalid(err)
@@ -411,14 +413,17 @@ func (pl *planner) planLines(ctx context.Context, p *Plan, text *list, count cou
 	return nil
 }
 
-// DefaultBound is the bound of a very large job whose file does not say how results are checked.
+// DefaultBound is the bound of a large job whose file does not say how results are checked.
 const DefaultBound = task.BoundScale / 1000
 
 // cheapest returns the check of a job whose file names none. Spot checks replace the replicas only if the default sample
-// is large enough to show their bound. Native programs keep their replicas, since their results are compared within one
-// class of machines. So do jobs with reuse, which take over only confirmed results.
-func cheapest(s *task.JobSpec) task.Check {
-	if s.Reuse || task.PlatformOf(s.Meter).Native() || !validation.FloorShows(s.Count(0), DefaultBound) {
+// is large enough to show their bound, or to certify a model's answers. Native programs keep their replicas, since their
+// results are compared within one class of machines. So do jobs with reuse, which take over only confirmed results.
+func cheapest(p *Plan) task.Check {
+	s := &p.Spec
+	const certifying = protocol.CertifiedPercent * task.BoundScale / 100
+	large := validation.FloorShows(s.Count(0), DefaultBound) || table.CheckedByRequest(s) && validation.FloorShows(p.Requests, certifying)
+	if s.Reuse || task.PlatformOf(s.Meter).Native() || !large {
 		return s.Check
 	}
 	return task.Check{Replicate: 1, MaxAttempts: s.Check.MaxAttempts, Bound: DefaultBound}

@@ -106,6 +106,7 @@ func (pl *planner) planParts(ctx context.Context, p *Plan, requests *list) error
 		pl.limitTasks(&p.Spec, min(p.Spec.Part, s.count), requests.size())
 	}
 	requests.perTask = uint32(p.Spec.Part)
+	p.Requests = s.count
 	return pl.planLines(ctx, p, requests, pl.counting(requests.size()))
 }
 

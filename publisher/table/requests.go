@@ -10,6 +10,11 @@ import (
 // RequestsPath is where a task finds its requests for a language model, so that the results do not depend on the file's name.
 const RequestsPath = "requests.jsonl"
 
+// CheckedByRequest reports whether a job's sample is drawn from its requests. Programs that read results need whole tasks.
+func CheckedByRequest(s *task.JobSpec) bool {
+	return AnswersRequests(s) && s.Reduce == nil && s.Prove == nil && s.Compare == nil
+}
+
 // AnswersRequests reports whether a job's tasks answer a file of requests with a model.
 func AnswersRequests(s *task.JobSpec) bool {
 	isModel := func(in task.Input) bool { return strings.HasSuffix(in.Path, ".gguf") }
