@@ -15,12 +15,17 @@ import (
 
 func (c *Client) newReferee() *referee.Referee {
 	size := c.account.Config.Sample
-	return referee.New(c.account, referee.Config{Off: size < 0, Sample: uint64(max(0, size)), Say: c.logf})
+	return referee.New(c.account, referee.Config{Off: size < 0, Sample: uint64(max(0, size)), Say: c.logf, FindCard: true})
 }
 
 // WillWait says that the caller is going to wait for the jobs that it submits, so that even the quickest job is sampled
 // before its results become final.
 func (c *Client) WillWait() { c.account.Attends = c.referee().Ready() }
+
+// ForecastSample logs how long the sample of a model's job will take. The plan may be nil.
+func (c *Client) ForecastSample(ctx context.Context, plan *publisher.Plan) {
+	c.referee().Forecast(ctx, plan)
+}
 
 // WillStream is WillWait for a caller that submits many small jobs, which all read the shared blobs. They get one sample
 // and one statement, which is kept in dir. The caller must close the stream.

@@ -33,7 +33,19 @@ func Memory() uint64 { return machine.ForTasks(0).Memory }
 // OpenCard tests this machine's best graphics card, even an emulated one, and returns it for sandbox.Runner.Card. say is
 // told if tasks have to leave the card. The caller must close it.
 func OpenCard(ctx context.Context, say func(format string, args ...any)) (*gpu.Lender, error) {
-	return gpu.Helper{Eager: true}.Open(ctx, offload.Always, 0, func(why error) { say("the CPU takes over from the GPU: %v", why) })
+	return openCard(ctx, offload.Always, say)
+}
+
+// FindCard is OpenCard for a real card that nobody has asked for. It returns nil if none passes the test.
+func FindCard(ctx context.Context, say func(format string, args ...any)) offload.Card {
+	if card, err := openCard(ctx, offload.Hardware, say); err == nil {
+		return card
+	}
+	return nil
+}
+
+func openCard(ctx context.Context, mode offload.Mode, say func(format string, args ...any)) (*gpu.Lender, error) {
+	return gpu.Helper{Eager: true}.Open(ctx, mode, 0, func(why error) { say("the CPU takes over from the GPU: %v", why) })
 }
 
 // addNative lets a runner run the user's own native programs and images.

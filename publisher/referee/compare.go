@@ -19,10 +19,11 @@ type comparison struct {
 	*sampler
 	until time.Time // after which only the required pieces begin
 
-	split sync.Map // of task number to a function that returns its claimed answers
+	split  sync.Map // of task number to a function that returns its claimed answers
+	drafts sync.Map // of the places that are yet to be computed to strings
 
 	mu        sync.Mutex // guards what follows
-	differing []uint64   // tasks
+	differing []place    // at most one in each task
 	failure   error
 	done      uint64 // units
 }
@@ -32,6 +33,11 @@ type comparison struct {
 func (c *comparison) run(ctx context.Context, required, optional [][]place) (extra int, _ error) {
 	defer inBackground(ctx, c.progress(required, optional))()
 	pieces := slices.Concat(required, optional)
+	for _, p := range slices.Concat(pieces...) {
+		if c.units.name == unitRequest && !c.known(p) {
+			c.drafts.Store(p, noDraft)
+		}
+	}
 	skipped := make([]bool, len(pieces))
 	c.each(len(pieces), func(k int) {
 		_, begun := c.begun.Load(pieces[k][0])
@@ -60,7 +66,7 @@ func (c *comparison) outOfTime(required bool) bool {
 // compare notes the tasks of a piece whose results differ from this machine's.
 func (c *comparison) compare(ctx context.Context, piece []place) error {
 	if piece[0].part != whole {
-		if err := c.learn(ctx, piece); err != nil {
+		if err := c.learn(ctx, piece, c.draftsFor); err != nil {
 			return err
 		}
 	}
@@ -69,35 +75,64 @@ func (c *comparison) compare(ctx context.Context, piece []place) error {
 		if err != nil {
 			return err
 		}
-		if confirmed || !c.known(place{p.task, whole}) && c.outOfTime(true) {
+		hasTask := c.known(place{p.task, whole})
+		differs := c.byRequest() && c.known(p) && !hasTask
+		if confirmed || !differs && !hasTask && c.outOfTime(true) {
 			continue
 		}
-		differs, err := c.differs(ctx, p.task)
-		if err != nil {
-			return err
+		if !differs {
+			p.part = whole
+			differs, err = c.differs(ctx, p.task)
+			if err != nil {
+				return err
+			}
 		}
 		c.mu.Lock()
-		if differs && len(c.differing) < protocol.MaxRulings && !slices.Contains(c.differing, p.task) {
-			c.differing = append(c.differing, p.task)
+		isNew := !slices.ContainsFunc(c.differing, func(other place) bool { return other.task == p.task })
+		if differs && isNew && len(c.differing) < protocol.MaxRulings {
+			c.differing = append(c.differing, p)
 		}
 		c.mu.Unlock()
 	}
 	return nil
 }
 
+// claims returns the digests of a task's claimed answers, and keeps the drafts that will be needed.
+func (c *comparison) claims(ctx context.Context, i uint64) ([]task.Digest, error) {
+	split, _ := c.split.LoadOrStore(i, sync.OnceValues(func() ([]task.Digest, error) {
+		return c.answers(ctx, c.claimed[i], c.partsOf(i), func(p place, line []byte) {
+			if _, needed := c.drafts.Load(p); needed && len(line) <= maxDraft {
+				c.drafts.Store(p, string(line))
+			}
+		})
+	}))
+	return split.(func() ([]task.Digest, error))()
+}
+
+// draftsFor returns a line for each of some requests, and nothing for calls.
+func (c *comparison) draftsFor(ctx context.Context, parts []place) (text []byte) {
+	if c.units.name != unitRequest {
+		return nil
+	}
+	for _, p := range parts {
+		_, _ = c.claims(ctx, p.task) // confirms meets any error again
+		stored, _ := c.drafts.LoadAndDelete(p)
+		line, _ := stored.(string)
+		text = append(text, cmp.Or(line, noDraft)...)
+	}
+	return text
+}
+
 // confirms reports whether a place is right without a look at its whole task.
 func (c *comparison) confirms(ctx context.Context, p place) (bool, error) {
 	claimed := c.claimed[p.task]
-	if c.superseded && c.gaveUp(c.level, claimed.Exit) { // it was retried, or shows as failed
+	if c.superseded && c.gaveUp(c.level, claimed.Exit) || c.unanswered(p) { // it was retried, or shows as failed
 		return true, nil
 	}
 	if p.part == whole || c.known(place{p.task, whole}) {
 		return false, nil
 	}
-	split, _ := c.split.LoadOrStore(p.task, sync.OnceValues(func() ([]task.Digest, error) {
-		return c.answers(ctx, claimed, c.partsOf(p.task))
-	}))
-	answers, err := split.(func() ([]task.Digest, error))()
+	answers, err := c.claims(ctx, p.task)
 	if answers == nil { // a task that failed has no answers that could be wrong, so its first unit stands for it
 		return claimed.Exit != 0 && p.part > 0, err
 	}
@@ -128,8 +163,8 @@ func (s *sampler) knowsAll(piece []place) bool {
 	return !slices.ContainsFunc(piece, func(p place) bool { return !s.known(p) })
 }
 
-// learn computes and records those places of a piece that the record lacks.
-func (s *sampler) learn(ctx context.Context, piece []place) error {
+// learn computes and records those places of a piece that the record lacks. drafts may be nil.
+func (s *sampler) learn(ctx context.Context, piece []place, drafts func(context.Context, []place) []byte) error {
 	if piece[0].part == whole {
 		_, err := s.own(ctx, piece[0].task)
 		return err
@@ -139,13 +174,27 @@ func (s *sampler) learn(ctx context.Context, piece []place) error {
 		if len(parts) == 0 {
 			return nil, nil
 		}
-		answers, err := s.computeParts(ctx, parts)
-		s.edit(0, false, func(x *levelRecord) {
-			for k, answer := range answers {
-				x.Parts[parts[k].String()] = answer
+		var text []byte
+		if drafts != nil {
+			text = drafts(ctx, parts)
+		}
+		err := s.learnParts(ctx, parts, text)
+		for _, p := range parts {
+			if err == nil && s.byRequest() && !s.known(p) { // a draft, or another request, may have stopped the run
+				err = s.learnParts(ctx, []place{p}, nil)
 			}
-		})
+		}
 		return nil, err
+	})
+	return err
+}
+
+func (s *sampler) learnParts(ctx context.Context, parts []place, drafts []byte) error {
+	answers, err := s.computeParts(ctx, parts, drafts)
+	s.edit(0, false, func(x *levelRecord) {
+		for k, answer := range answers {
+			x.Parts[parts[k].String()] = answer
+		}
 	})
 	return err
 }

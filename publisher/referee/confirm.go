@@ -50,24 +50,24 @@ func (s *sampler) differs(ctx context.Context, i uint64) (bool, error) {
 	return !same && err == nil, err
 }
 
-// confirm repeats the tasks whose results differ, and returns the mismatches that stand. If none does, it says why. Once
+// confirm repeats the places that differ, and returns the mismatches that stand. If none does, it says why. Once
 // the time is up, it repeats only those that can convict another account.
-func (s *sampler) confirm(ctx context.Context, tasks []uint64) (wrong []Mismatch, doubt error) {
+func (s *sampler) confirm(ctx context.Context, differing []place) (wrong []Mismatch, doubt error) {
 	began := time.Now()
-	found, doubts := make([]Mismatch, len(tasks)), make([]error, len(tasks))
+	found, doubts := make([]Mismatch, len(differing)), make([]error, len(differing))
 	var caught sync.Map // has each account with a mismatch that was repeated, and "" after the first
 	isNew := func(account string) bool {
 		_, known := caught.Load(account)
 		return !known
 	}
-	s.each(len(tasks), func(k int) {
-		accounts, cpus := s.returnedBy(ctx, s.level, tasks[k])
+	s.each(len(differing), func(k int) {
+		accounts, cpus := s.returnedBy(ctx, s.level, differing[k].task)
 		names := append([]string{""}, accounts...)
 		if time.Since(began) > leastBudget && !slices.ContainsFunc(names, isNew) {
 			doubts[k] = errOutOfTime
 			return
 		}
-		found[k], doubts[k] = s.mismatch(ctx, tasks[k], cpus)
+		found[k], doubts[k] = s.mismatch(ctx, differing[k], cpus)
 		found[k].Accounts = accounts
 		for _, name := range names {
 			if doubts[k] != errOtherClass {
@@ -91,10 +91,14 @@ func (s *sampler) confirm(ctx context.Context, tasks []uint64) (wrong []Mismatch
 }
 
 // mismatch confirms that the cluster's result for a task, which came from some classes of CPUs, is wrong.
-func (s *sampler) mismatch(ctx context.Context, i uint64, cpus []string) (Mismatch, error) {
+func (s *sampler) mismatch(ctx context.Context, p place, cpus []string) (Mismatch, error) {
+	i := p.task
 	claimed := s.claimed[i]
 	m := Mismatch{Job: s.id, Level: s.level, Index: i, Failed: s.gaveUp(s.level, claimed.Exit)}
 	m.Ruling = protocol.Ruling{Index: i, Outcome: claimed.Outcome, Rejects: true}
+	if p.part != whole {
+		return m, s.confirmRequest(ctx, p)
+	}
 	if s.level == 0 && s.spec.Prove != nil && claimed.Exit == 0 {
 		differs, err := s.differs(ctx, i)
 		if !differs {

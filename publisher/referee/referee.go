@@ -36,6 +36,8 @@ type Config struct {
 	Cores  int                              // tasks at a time; the default is half the CPUs
 	Card   offload.Card                     // runs models, if it is not nil; see local.OpenCard
 	Say    func(format string, args ...any) // receives remarks for the user, and the progress of long samples
+
+	FindCard bool // without a Card, models run on this machine's real card, if it has a good one
 }
 
 // asked reports whether the user has chosen the size of the sample.
@@ -53,6 +55,7 @@ type Referee struct {
 
 	rowFiles sync.Map // of task.JobID to []publisher.Blob, for a stream's jobs until they are checked
 	warned   sync.Once
+	searched sync.Once // for a card
 }
 
 // New returns a referee that works with an account's cluster. The account may be nil for CheckFolder.
@@ -63,12 +66,18 @@ func New(a *account.Account, c Config) *Referee {
 	}
 	r := &Referee{Config: c, account: a, files: store{account: a}, cores: make(chan struct{}, c.Cores)}
 	// Remarks about compiling would suggest that the job itself runs here.
-	r.runner = sync.OnceValues(func() (sandbox.Runner, error) {
-		runner, err := local.NewRunner(func(string, ...any) {})
-		runner.Card = c.Card
-		return runner, err
-	})
+	r.runner = sync.OnceValues(func() (sandbox.Runner, error) { return local.NewRunner(func(string, ...any) {}) })
 	return r
+}
+
+// card returns the card for models, or nil. One that it has found frees itself when it is idle.
+func (r *Referee) card(ctx context.Context) offload.Card {
+	r.searched.Do(func() {
+		if r.Card == nil && r.FindCard {
+			r.Card = local.FindCard(ctx, r.Say)
+		}
+	})
+	return r.Card
 }
 
 // Ready reports whether the referee draws samples, and can run tasks at all, which takes local.Init.

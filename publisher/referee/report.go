@@ -11,7 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// Mismatch is a result that this machine has found to be wrong, and has confirmed by repeating the task.
+// Mismatch is a result that this machine has found to be wrong, and has confirmed by repeating its task or a request.
 type Mismatch struct {
 	Job      task.JobID      `json:"job"`
 	Level    uint8           `json:"level"`

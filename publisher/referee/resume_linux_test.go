@@ -25,7 +25,7 @@ func TestAnInexactResumptionConvictsNobody(t *testing.T) {
 	if _, err := f.fix(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.mismatch(t.Context(), 0, []string{local.Class().CPU}); err != errUnstable {
+	if _, err := f.mismatch(t.Context(), place{0, whole}, []string{local.Class().CPU}); err != errUnstable {
 		t.Errorf("got %v, want the program to be blamed", err)
 	}
 }

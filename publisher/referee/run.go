@@ -67,6 +67,9 @@ func (j *job) run(ctx context.Context, interrupt time.Duration, request func() (
 	if err != nil {
 		return sandbox.Outcome{}, err
 	}
+	if q.Limits.Tensors > 0 {
+		runner.Card = j.card(ctx)
+	}
 	if interrupt > 0 && q.Resumable() {
 		o, _, err := runner.RunInterrupted(ctx, q, interrupt, nil)
 		if !errors.Is(err, sandbox.ErrCheckpoint) { // after which a volunteer starts over too

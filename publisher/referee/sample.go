@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
@@ -77,6 +78,8 @@ func (s *sampler) size(round validation.Round) (floor, wanted uint64) {
 		}
 	case s.spec.Prove != nil:
 		return floor, min(n, maxHeld)
+	case s.units.name == unitRequest: // a large model would use up any budget before the sample certifies
+		floor = round.Grown(n, validation.DefaultSample(n))
 	default:
 		return floor, round.Grown(n, validation.DefaultSample(n))
 	}
@@ -100,7 +103,13 @@ func (s *sampler) draw(round validation.Round) (floor, rest []place) {
 }
 
 // parallel returns how many tasks run at a time.
-func (s *sampler) parallel() int { return max(1, s.Cores/s.spec.Setup.Cores()) }
+func (j *job) parallel() int {
+	n := j.Cores / j.spec.Setup.Cores()
+	if room := local.Memory(); room > 0 && j.spec.Limits.Tensors > 0 { // each has its own copy of the model
+		n = min(n, int(room/j.spec.Limits.TotalMemory()))
+	}
+	return max(1, n)
+}
 
 // each calls fn for the numbers below n, starting them in order.
 func (s *sampler) each(n int, fn func(k int)) {
@@ -131,7 +140,7 @@ func (s *sampler) precompute(ctx context.Context) {
 	s.each(len(pieces), func(k int) {
 		if !s.comparing.Load() {
 			s.begun.Store(pieces[k][0], true)
-			_ = s.learn(ctx, pieces[k]) // compare will meet any error again
+			_ = s.learn(ctx, pieces[k], nil) // compare will meet any error again
 		}
 	})
 }
@@ -212,6 +221,9 @@ func (s *sampler) sample(ctx context.Context, b *budget, age task.Millis) (level
 			return levelRecord{}, err
 		}
 	}
+	for _, tasks := range [][]place{suspects, voted, read} {
+		s.narrow(ctx, tasks)
+	}
 	targets := s.choose(slices.Concat(voted, read, extremes), slices.Concat(suspects, floor), validation.Targeted(wanted))
 
 	began := time.Now()
@@ -244,7 +256,7 @@ func (s *sampler) sample(ctx context.Context, b *budget, age task.Millis) (level
 			x.Wanted = 0 // the next command tries again
 		}
 	default:
-		drawn := append(floor, rest[:extra]...)
+		drawn := slices.DeleteFunc(append(floor, rest[:extra]...), s.unanswered)
 		x.Sample = uint64(len(drawn))
 		for _, p := range s.choose(targets, drawn, s.units.count) {
 			x.Targeted += s.units.size(p)

@@ -239,7 +239,7 @@ func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
 	if able {
 		disputes = disputes[:min(len(disputes), 4*h.Cores)] // a conviction may make the others unnecessary
 	}
-	rulings, errs := make([]protocol.Ruling, len(disputes)), make([]error, len(disputes))
+	rulings, errs := make([][]protocol.Ruling, len(disputes)), make([]error, len(disputes))
 	var below map[uint64]result
 	if able && h.level > 0 {
 		var err error
@@ -249,9 +249,11 @@ func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
 		}
 	}
 	h.each(len(disputes), func(k int) {
-		rulings[k].Index = disputes[k]
 		if able && disputes[k] < h.spec.Count(h.level) {
-			rulings[k], errs[k] = h.ruling(ctx, disputes[k], below)
+			rulings[k], errs[k] = h.rulings(ctx, disputes[k], below)
+		}
+		if rulings[k] == nil { // votes decide
+			rulings[k] = []protocol.Ruling{{Index: disputes[k]}}
 		}
 	})
 	if slices.Contains(errs, errUnstable) {
@@ -262,17 +264,22 @@ func (h *hearing) settle(ctx context.Context, c protocol.Case) error {
 	if slices.Contains(errs, errOutOfTime) { // votes will be quicker
 		h.asked = max(h.asked, h.disputeBudget())
 	}
-	err := h.rule(ctx, h.level, 0, rulings)
+	all := slices.Concat(rulings...)
+	err := h.rule(ctx, h.level, 0, all[:min(len(all), protocol.MaxRulings)]) // any others stay on the docket
 	h.forget()
 	return err
 }
 
-// ruling computes and repeats a disputed task. If that fails, the ruling leaves the task to the votes.
-func (h *hearing) ruling(ctx context.Context, i uint64, below map[uint64]result) (protocol.Ruling, error) {
+// rulings computes and repeats a disputed task, or one of its requests. It returns none if that fails.
+func (h *hearing) rulings(ctx context.Context, i uint64, below map[uint64]result) ([]protocol.Ruling, error) {
 	if !h.patient() && !h.examination() {
 		var stop context.CancelFunc
 		ctx, stop = context.WithTimeoutCause(ctx, max(leastRulingTime, rulingAges*time.Duration(h.age(h.view))*time.Millisecond), errOutOfTime)
 		defer stop()
+	}
+	if h.byRequest() {
+		rulings, err := h.rejections(ctx, i)
+		return rulings, cmp.Or(context.Cause(ctx), err)
 	}
 	got, err := h.compute(ctx, h.level, i, below, 0)
 	if err == nil && got.Exit != task.ExitFailed {
@@ -280,14 +287,14 @@ func (h *hearing) ruling(ctx context.Context, i uint64, below map[uint64]result)
 			if h.level == 0 { // so that the sample need not compute it again
 				h.edit(0, false, func(x *levelRecord) { x.Own[i] = got })
 			}
-			return protocol.Ruling{Index: i, Outcome: got.Outcome, Work: got.Work}, nil
+			return []protocol.Ruling{{Index: i, Outcome: got.Outcome, Work: got.Work}}, nil
 		}
 	}
-	return protocol.Ruling{Index: i}, cmp.Or(context.Cause(ctx), err)
+	return nil, cmp.Or(context.Cause(ctx), err)
 }
 
 // examination reports whether the job checks another job's results. It then needs a ruling for every erratum.
-func (h *hearing) examination() bool { return h.spec.Split.Kind == task.SplitExams }
+func (j *job) examination() bool { return j.spec.Split.Kind == task.SplitExams }
 
 // disputeBudget returns how many disputes the referee settles.
 func (h *hearing) disputeBudget() uint64 {

@@ -21,9 +21,9 @@ func TestARulingThatTakesTooLongIsLeftToTheVotes(t *testing.T) {
 			h := &hearing{view: protocol.JobView{Finished: task.Millis(age.Milliseconds())}}
 			h.job = r.newJob(task.JobID{}, spec, nil)
 			began := time.Now()
-			got, err := h.ruling(t.Context(), 7, nil)
-			if took := time.Since(began); took != want || got != (protocol.Ruling{Index: 7}) || !errors.Is(err, errOutOfTime) {
-				t.Errorf("a job of %v: got %+v and %v after %v, want an empty ruling after %v", age, got, err, took, want)
+			got, err := h.rulings(t.Context(), 7, nil)
+			if took := time.Since(began); took != want || got != nil || !errors.Is(err, errOutOfTime) {
+				t.Errorf("a job of %v: got %+v and %v after %v, want no ruling after %v", age, got, err, took, want)
 			}
 		})
 	}

@@ -33,7 +33,7 @@ func (s *sampler) choose(candidates, drawn []place, allowance uint64) (targets [
 	}
 	for _, p := range candidates {
 		size := s.units.size(p)
-		if size == 0 || taken[p] || taken[place{p.task, whole}] || allowance == 0 && !s.known(p) {
+		if size == 0 || s.unanswered(p) || taken[p] || taken[place{p.task, whole}] || allowance == 0 && !s.known(p) {
 			continue
 		}
 		taken[p], targets = true, append(targets, p)

@@ -20,7 +20,8 @@ import (
 
 // A sample is drawn from units: the smallest parts of a job that can be recomputed alone. The calls of a packed task and
 // the requests to a model do not depend on their neighbours, so the referee puts the drawn ones into tasks of its own.
-// That can only confirm a unit. If one differs, its whole task is recomputed, and that decides.
+// That can only confirm a unit. If one differs, its whole task is recomputed, and that decides, except in
+// the jobs that requests.go describes.
 
 // The units other than tasks; see protocol.Statement.
 const (
@@ -90,7 +91,7 @@ func unitOf(spec *task.JobSpec, level uint8) string {
 	switch {
 	case spec.Packed():
 		return unitCall
-	case level == 0 && table.AnswersRequests(spec) && spec.Reduce == nil && spec.Prove == nil && spec.Compare == nil:
+	case level == 0 && table.CheckedByRequest(spec):
 		return unitRequest
 	}
 	return ""
@@ -100,12 +101,21 @@ func unitOf(spec *task.JobSpec, level uint8) string {
 func (s *sampler) survey(ctx context.Context) error {
 	s.units = units{name: unitOf(s.spec, s.level)}
 	tasks, calls := s.spec.Count(s.level), s.spec.Rows()
+	files := s.filesFor()
+	defer files.Close()
+	if s.examination() && s.spec.Limits.Tensors > 0 { // only its tasks show what they repeat
+		t, err := files.Task(ctx, 0, 0, nil)
+		if err != nil {
+			return err
+		}
+		if n := len(t.Inputs); n > 0 && len(t.Args) == 0 && t.Inputs[n-1].Path == table.RequestsPath {
+			s.units.name = unitRequest
+		}
+	}
 	if s.units.name == "" && !s.cancelled {
 		s.units.add(0, tasks, 1)
 		return nil
 	}
-	files := s.filesFor()
-	defer files.Close()
 	var failed error
 	add := func(i uint64, _ result) {
 		each := uint64(1)
@@ -148,11 +158,14 @@ func (s *sampler) linesOf(ctx context.Context, files *local.Files, i uint64) (t 
 	return t, lines, err
 }
 
-// pieces groups places into what one run of the program computes. A quarter of a task's units make its start worthwhile.
+// pieces groups places into what one run of the program computes. A quarter of a task's calls make its start worthwhile.
 func (s *sampler) pieces(places []place) (pieces [][]place) {
 	most := (int(s.spec.Split.Lines.PerTask) + 3) / 4
 	if slices.Contains(s.spec.Args, task.ScatteredCalls) {
 		most = min(maxScattered, (int(s.spec.PerTask())+3)/4)
+	} else if s.units.name == unitRequest {
+		most = s.requestsPerPiece(len(places))
+		places = slices.SortedStableFunc(slices.Values(places), func(a, b place) int { return cmp.Compare(a.task, b.task) }) // so few drafts wait
 	}
 	var parts []place
 	for _, p := range places {
@@ -165,26 +178,43 @@ func (s *sampler) pieces(places []place) (pieces [][]place) {
 	return slices.AppendSeq(pieces, slices.Chunk(parts, max(1, most)))
 }
 
+// requestsPerPiece spreads some requests over the cores. 16 of them pay for loading a model, and a 64th of a card's task
+// takes a core some minutes.
+func (j *job) requestsPerPiece(requests int) int {
+	perTask := int(j.spec.Split.Lines.PerTask)
+	return max(1, min(perTask, max(16, perTask/64), (requests+j.parallel()-1)/j.parallel()))
+}
+
 // maxScattered bounds the row numbers in a task's arguments.
 const maxScattered = 256
 
 // computeParts runs some units in one task, and returns the digests of their answers. It returns none if that task fails.
-func (s *sampler) computeParts(ctx context.Context, parts []place) ([]task.Digest, error) {
+func (s *sampler) computeParts(ctx context.Context, parts []place, drafts []byte) ([]task.Digest, error) {
 	files := s.filesFor()
 	defer files.Close()
 	o, err := s.run(ctx, 0, func() (q sandbox.Request, err error) {
 		var t task.Task
 		var text []byte
-		for _, p := range parts {
-			var lines [][]byte
-			if t, lines, err = s.linesOf(ctx, files, p.task); err != nil {
-				return q, err
+		var lines [][]byte
+		for k, p := range parts {
+			if k == 0 || p.task != parts[k-1].task {
+				t, lines, err = s.linesOf(ctx, files, p.task)
+				if err != nil {
+					return q, err
+				}
 			}
 			text = append(text, lines[p.part]...)
 		}
-		in, digest := &t.Inputs[len(t.Inputs)-1], task.Sum(text)
-		*in = task.InputRange{Path: in.Path, Blob: digest, Length: int64(len(text)), Digest: digest}
-		files.Add(digest, bytes.NewReader(text))
+		input := func(path string, content []byte) task.InputRange {
+			digest := task.Sum(content)
+			files.Add(digest, bytes.NewReader(content))
+			return task.InputRange{Path: path, Blob: digest, Length: int64(len(content)), Digest: digest}
+		}
+		last := &t.Inputs[len(t.Inputs)-1]
+		*last = input(last.Path, text)
+		if drafts != nil {
+			t.Inputs = append(t.Inputs, input(draftsPath, drafts))
+		}
 		if s.units.name == unitCall {
 			var numbers []uint64
 			for _, row := range s.rowsAt(parts) {
@@ -200,7 +230,7 @@ func (s *sampler) computeParts(ctx context.Context, parts []place) ([]task.Diges
 		return nil, err
 	}
 	open := func(ctx context.Context, k int) (io.ReadCloser, error) { return fromMemory(o.Contents[k])(ctx) }
-	return s.answers(ctx, result{Outcome: protocol.Outcome{Exit: o.Exit}, Files: o.Outputs, open: open}, parts)
+	return s.answers(ctx, result{Outcome: protocol.Outcome{Exit: o.Exit}, Files: o.Outputs, open: open}, parts, nil)
 }
 
 // partsOf returns the places of all of a task's units.
@@ -219,21 +249,17 @@ func (s *sampler) rowsAt(places []place) (rows []table.Row) {
 }
 
 // answers returns a digest of each unit's answer in a result, as users read it. It returns none if the result does not
-// have exactly one answer for each.
-func (s *sampler) answers(ctx context.Context, r result, parts []place) (digests []task.Digest, _ error) {
+// have exactly one answer for each. saw, if it is not nil, gets the answers to requests.
+func (s *sampler) answers(ctx context.Context, r result, parts []place, saw func(place, []byte)) (digests []task.Digest, _ error) {
 	if s.units.name == unitRequest {
-		k := slices.IndexFunc(r.Files, func(f task.OutputFile) bool { return f.Name == task.OutputDir+"answers.jsonl" })
-		if k < 0 || r.Exit != 0 {
-			return nil, nil
-		}
-		text, err := r.read(ctx, k)
-		for line := range bytes.Lines(text) {
+		lines, err := s.answerLines(ctx, r, len(parts))
+		for k, line := range lines {
 			digests = append(digests, task.Sum(line))
+			if saw != nil {
+				saw(parts[k], line)
+			}
 		}
-		if err != nil || len(digests) != len(parts) {
-			return nil, err
-		}
-		return digests, nil
+		return digests, err
 	}
 	rows := s.rowsAt(parts)
 	if err := r.readRows(ctx, table.Reader{Stdout: true}, rows); err != nil || rows[0].Lost {

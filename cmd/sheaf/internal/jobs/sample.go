@@ -23,7 +23,7 @@ type recomputeFlags struct {
 	Model  []string `help:"With --from: the model, as it was given to sheaf job submit. Can be repeated." sep:"none" placeholder:"NAME[@REVISION]"`
 
 	AllowNative bool `help:"Agree to run the job's program even if it is native. Do so only if you would install its author's software yourself."`
-	GPU         bool `name:"gpu" help:"Recompute the tasks of models on the GPU."`
+	GPU         bool `name:"gpu" help:"Insist on a GPU for the tasks of models, even an emulated one."`
 	cli.ServerFlags
 }
 
@@ -68,7 +68,7 @@ func (f *recomputeFlags) recompute(a *app, cluster task.ClusterID, dir string, v
 	}
 	a.Say("Recomputing a random sample on this machine.")
 	sample, bound := *cmp.Or(f.Sample, new(uint64)), *cmp.Or(f.Bound, new(float64))
-	config := referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Say: a.Warn}
+	config := referee.Config{Sample: sample, Bound: uint32(bound*task.BoundScale + 0.5), Say: a.Warn, FindCard: true}
 	if f.GPU {
 		card, err := local.OpenCard(a.Context, a.Warn)
 		if err != nil {

@@ -120,6 +120,7 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 		return nil, id, err
 	}
 	s.Config.Sample = int(c.Sample)
+	s.ForecastSample(a.Context, plan.Job())
 	if c.Watch || c.Attend || c.wantsTable() {
 		s.WillWait()
 	}
