@@ -13,6 +13,16 @@ requests() {
   SHEAF=$BUILT/sheaf LLAMA=$OUTPUT/llama.wasm python3 deploy/llama/testdata/test_architectures.py
 }
 
+check long liar "$PROGRAM" go:cmd/sheaf-gpu deploy/llama/testdata/test_{liar,architectures}.py
+liar() {
+  need python3
+  need_sheaf
+  need_vulkan
+  go build -o "$BUILT" ./cmd/sheaf-gpu
+  step "a cluster with a card, a CPU, and a liar who runs a smaller model"
+  SHEAF=$BUILT/sheaf python3 deploy/llama/testdata/test_liar.py -v
+}
+
 check long answers "$RUNTIME $SANDBOX" deploy/llama go:addons/models examples/{language,local.sh,three.sh,models/requirements.txt}
 answers() {
   local packages

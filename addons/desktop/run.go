@@ -48,6 +48,8 @@ type RunCommand struct {
 	LieSeed uint64 `hidden:"" default:"1" help:"Seed that selects the tasks and the wrong results; clients with the same seed agree."`
 	LieFrom uint64 `hidden:"" help:"Start lying after this many tasks."`
 
+	LieModel string `hidden:"" help:"Lie by running this GGUF file instead of the task's model." type:"path"`
+
 	given        manage.Flags // see skipRepeatedFlags
 	formerNative []string     // the previous value of --allow-native, which a new --allow withdraws
 }

@@ -42,7 +42,7 @@ type Lab interface {
 	Simulate(ctx context.Context, file string, day time.Duration) (Simulation, error)
 
 	// Lie makes a client return wrong results for a percentage of tasks, after a number of honest ones.
-	Lie(cfg *client.Config, percent int, seed, after uint64) error
+	Lie(cfg *client.Config, percent int, seed, after uint64, model string) error
 }
 
 // realMachine combines this machine's sensors with data about its electricity.

@@ -113,7 +113,7 @@ func (s *session) equip(ctx context.Context, command []string) error {
 	if err := s.owner.Prepare(s.screen.say); err != nil || s.Lie <= 0 {
 		return err
 	}
-	return s.lab.Lie(cfg, s.Lie, s.LieSeed, s.LieFrom)
+	return s.lab.Lie(cfg, s.Lie, s.LieSeed, s.LieFrom, s.LieModel)
 }
 
 // sense reports what the machine offers to tasks.

@@ -27,6 +27,6 @@ func (clientLab) Simulate(ctx context.Context, file string, day time.Duration) (
 	return s.Play(time.Now(), day), nil
 }
 
-func (clientLab) Lie(cfg *client.Config, percent int, seed, after uint64) error {
-	return liar.Lies{Seed: seed, Percent: percent, After: after}.Install(cfg)
+func (clientLab) Lie(cfg *client.Config, percent int, seed, after uint64, model string) error {
+	return liar.Lies{Seed: seed, Percent: percent, After: after, Model: model}.Install(cfg)
 }

@@ -22,6 +22,7 @@ type Lies struct {
 	Seed    uint64 // which tasks it lies about, and what it says: clients with the same one agree
 	Percent int    // of its tasks
 	After   uint64 // so many tasks, of which it tells the truth
+	Model   string // if it is set, the lie is to run this GGUF file instead of the task's model
 }
 
 // Install has a client tell them. It then speaks with no coordinator on another machine.
@@ -53,6 +54,9 @@ func (l *liar) about(sum task.Digest) bool {
 func (l *liar) Run(ctx context.Context, q sandbox.Request, onProgress func(sandbox.Progress)) (sandbox.Outcome, error) {
 	if !l.about(q.Checkpoint.Task) {
 		return l.Sandbox.Run(ctx, q, onProgress)
+	}
+	if l.Model != "" {
+		return l.impersonate(ctx, q, onProgress)
 	}
 	next, outputs, wrong := q.Output, 0, (*changed)(nil)
 	q.Output = func(name string, size int64) (io.Writer, error) {
