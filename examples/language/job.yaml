@@ -4,3 +4,4 @@ project: examples
 public: yes # everyone can read this job; remove this line to keep yours private
 program: requests.jsonl
 models: [model.gguf]
+check: {replicate: 2} # cluster.sh compares volunteers; without this line, most answers are computed once
