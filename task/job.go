@@ -96,6 +96,8 @@ type JobSpec struct {
 	PublicFiles []Digest `msgpack:"F,omitempty" since:"5"`
 
 	HubFiles []HubFile `msgpack:"H,omitempty" since:"5"`
+
+	Forecast Forecast `msgpack:"E,omitempty" since:"5"` // zero unless the job runs a language model on tensors
 }
 
 // InputBytes returns the size of the inputs that all tasks of level 0 share.

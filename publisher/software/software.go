@@ -110,8 +110,8 @@ type Models struct {
 	OnHub  map[task.Digest]task.HubFile // those of them that volunteers may fetch from there
 
 	// These are set if the main program is a file of requests.
-	Engine        string                      // the path of the module that answers them
-	CheckRequests func(lines io.Reader) error // finds the mistakes that no single task can see
+	Engine        string                                        // the path of the module that answers them
+	CheckRequests func(lines io.Reader) (verbose bool, _ error) // finds the mistakes that no single task can see
 }
 
 // Has reports whether a model is among them.
