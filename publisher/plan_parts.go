@@ -111,6 +111,7 @@ func (pl *planner) planParts(ctx context.Context, p *Plan, requests *list) error
 		}
 	}
 	requests.perTask = uint32(p.Spec.Part)
+	p.Requests = s.count
 	return pl.planLines(ctx, p, requests, pl.counting(requests.size()))
 }
 

@@ -48,6 +48,8 @@ type RunCommand struct {
 	LieSeed uint64 `hidden:"" default:"1" help:"Seed that selects the tasks and the wrong results; clients with the same seed agree."`
 	LieFrom uint64 `hidden:"" help:"Start lying after this many tasks."`
 
+	LieModel string `hidden:"" help:"Lie by running this GGUF file instead of the task's model." type:"path"`
+
 	given        manage.Flags // see skipRepeatedFlags
 	formerNative []string     // the previous value of --allow-native, which a new --allow withdraws
 }
@@ -112,11 +114,15 @@ func (c *RunCommand) Target() remote.Config {
 	return remote.Config{URLs: c.Join, PlainHTTP: c.PlainHTTP}
 }
 
-// ClientConfig returns the part of an agent's configuration that follows from the flags and the rules alone.
+// ClientConfig returns the part of an agent's configuration that follows from the flags, the environment and the rules.
 func (c *RunCommand) ClientConfig(own plan.Rules) client.Config {
+	hub, offline := remote.UserHub()
+	if offline {
+		hub = ""
+	}
 	return client.Config{
 		Dir: c.Data, URLs: c.Join, PlainHTTP: c.PlainHTTP, AccountKey: c.Account, AccountName: c.Name, HostName: c.Name,
-		Version: cli.Version, Referee: c.RefereeFor, Rules: own, Random: remote.NewRandom(), Trail: c.Trail,
+		Version: cli.Version, Referee: c.RefereeFor, Rules: own, Random: remote.NewRandom(), Trail: c.Trail, Hub: hub,
 	}
 }
 

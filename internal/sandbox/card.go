@@ -25,9 +25,19 @@ const (
 	maxCardLosses = 8
 )
 
+// Place is where a program's tensors may be.
+type Place uint8
+
+// The places.
+const (
+	Anywhere Place = iota // on Runner.Card, or else on the CPU
+	OnCPU
+	OnCard // the child gets no memory for them, and Run may return offload.ErrLost or offload.ErrFull
+)
+
 // offersCard reports whether the child may ask for a card. The files of an archive exist only in the child.
 func (r *run) offersCard() bool {
-	return !inBrowser && r.Card != nil && r.Limits.Tensors > 0 && r.Setup.OrZero().Archive == ""
+	return !inBrowser && r.Card != nil && r.Place != OnCPU && r.Limits.Tensors > 0 && r.Setup.OrZero().Archive == ""
 }
 
 // cardDevice is the child's side of a loan. If the card fails, the parent ends the child.
@@ -56,11 +66,14 @@ func (d *cardDevice) Run(l tensor.List, reply []byte) error {
 type cardDesk struct {
 	ctx     context.Context
 	card    offload.Card
+	place   Place
 	task    offload.Task
 	loan    offload.Loan // nil while the program has no tensors on the card
 	answers io.Writer
 	wall    *wall
 	credit  time.Duration // what is left of cardCredit
+
+	untested bool // the card has run a list since its last test
 
 	feed    *feed
 	piece   []byte // the last one that was fetched, with which the next read usually starts
@@ -72,7 +85,7 @@ func (r *run) openCardDesk(ctx context.Context, answers io.Writer, wall *wall, f
 	if !r.offersCard() {
 		return func() error { return nil }
 	}
-	d := &cardDesk{ctx: ctx, card: r.Card, task: offload.Task{Room: r.Limits.Tensors}, answers: answers, wall: wall, credit: cardCredit, feed: feed}
+	d := &cardDesk{ctx: ctx, card: r.Card, place: r.Place, task: offload.Task{Room: r.Limits.Tensors}, answers: answers, wall: wall, credit: cardCredit, feed: feed}
 	for i, in := range r.Inputs {
 		if in.Origin == "" {
 			in.Origin = rand.Text()
@@ -85,7 +98,7 @@ func (r *run) openCardDesk(ctx context.Context, answers io.Writer, wall *wall, f
 }
 
 // serve sees each of the child's frames first. Nothing that a card has computed is kept before the card has passed its
-// test again. The program has no tensors left when it sends a state or an outcome, so that is where a loan ends.
+// test again.
 func (d *cardDesk) serve(kind frameKind, payload []byte) error {
 	switch {
 	case kind == frameBorrow && d != nil:
@@ -94,9 +107,14 @@ func (d *cardDesk) serve(kind frameKind, payload []byte) error {
 		return d.run(payload)
 	case kind == frameBorrow, kind == frameList:
 		return fmt.Errorf("%w: GPU request from a task that has no GPU", ErrBadReply)
-	case d != nil && d.loan != nil && (kind == frameState || kind == framePassed || kind == frameTrail || kind == frameOutcome):
+	case d == nil || d.loan == nil:
+	case kind == frameOutcome:
 		defer d.wait()(0)
 		return d.endLoan()
+	case kind == frameState && d.untested:
+		defer d.wait()(0)
+		d.untested = false
+		return d.loan.Test(d.ctx)
 	}
 	return nil
 }
@@ -107,6 +125,9 @@ func (d *cardDesk) borrow() (err error) {
 		return err
 	}
 	d.loan, err = d.card.Borrow(d.ctx, d.task)
+	if err == nil && d.loan == nil && d.place == OnCard {
+		return offload.ErrLost
+	}
 	if err == nil {
 		d.answer([]byte{bit(d.loan != nil)})
 	}
@@ -114,6 +135,7 @@ func (d *cardDesk) borrow() (err error) {
 }
 
 func (d *cardDesk) run(list []byte) error {
+	d.untested = true
 	done := d.wait()
 	reply, took, err := d.loan.Run(d.ctx, list)
 	done(took)

@@ -103,6 +103,32 @@ func TestATaskLeavesAFullCard(t *testing.T) {
 	}
 }
 
+func TestATaskStaysInItsPlace(t *testing.T) {
+	t.Parallel()
+	r, q := runner(t), cardRequest(t, smallModel())
+	r.Card = gputest.Open(t, gputest.Played(gputest.None))
+	for _, c := range []struct {
+		place    sandbox.Place
+		products uint64
+	}{{sandbox.OnCPU, 0}, {sandbox.OnCard, 4}} {
+		q.Place = c.place
+		if o := run(t, r, q); o.Exit != 0 || r.Card.Status().Products != c.products {
+			t.Errorf("place %d: %s, and %+v", c.place, o.Exit, r.Card.Status())
+		}
+	}
+	if !r.Card.Status().Open {
+		t.Error("the card keeps the weights, but does not say so")
+	}
+	r.Card.Allow(offload.Always, false, 0)
+	if _, err := r.Run(t.Context(), q, nil); !errors.Is(err, offload.ErrLost) || r.Card.Status().Open {
+		t.Errorf("on a card that rests: %v, and %+v", err, r.Card.Status())
+	}
+	r.Card = gputest.Open(t, gputest.Played(gputest.Full))
+	if _, err := r.Run(t.Context(), q, nil); !errors.Is(err, offload.ErrFull) {
+		t.Errorf("on a full card: %v", err)
+	}
+}
+
 // The owner takes the card while it loads the weights. The task uses it again if it is back in time.
 func TestATaskOutlivesTheLoanOfItsCard(t *testing.T) {
 	t.Parallel()
@@ -165,4 +191,39 @@ func TestOnlyInputsOfOneOriginShareWeights(t *testing.T) {
 	if want := []int{0, 0, 0, 0, 4, 4, 6, 6, 8, 8}; !slices.Equal(first, want) {
 		t.Errorf("got %v, want %v", first, want)
 	}
+}
+
+func reloadRequest(t *testing.T, args ...string) sandbox.Request {
+	q := request(t, args...)
+	q.Module = module(t, "reload")
+	q.Meter = wasm.TensorMeter
+	q.Limits.Tensors = 1 << 20
+	return q
+}
+
+// A program whose reload does more than it may begins anew instead.
+func TestAProgramInStepsResumesWithItsTensors(t *testing.T) {
+	t.Parallel()
+	card := gputest.Open(t, gputest.Played(gputest.None))
+	for _, engine := range compilers() {
+		for _, q := range []sandbox.Request{reloadRequest(t), reloadRequest(t, "print")} {
+			for _, lent := range []offload.Card{nil, card} {
+				r := runner(t)
+				r.Engine = engine
+				want := run(t, r, q)
+				r.Card = lent
+				got, resumed, err := r.RunInterrupted(t.Context(), q, 20*time.Millisecond, nil)
+				if err != nil || !resumed || got.Exit != 0 || string(got.Contents[0]) != "20100\n" || got.Work != want.Work || got.Memory != want.Memory {
+					t.Errorf("%s %q, resumed %t: %+v, %v; want %+v", engine, q.Args, resumed, got, err, want)
+				}
+			}
+		}
+	}
+}
+
+func TestNoStepOfABadCardIsSaved(t *testing.T) {
+	t.Parallel()
+	q := reloadRequest(t)
+	q.Checkpoint = &sandbox.Checkpoint{Path: filepath.Join(t.TempDir(), "state"), Every: time.Millisecond}
+	wantSameOnCard(t, q, gputest.Open(t, gputest.Played(gputest.Lies)))
 }

@@ -44,6 +44,7 @@ type Info struct {
 	Driver  string  `json:"driver,omitempty"`
 	Variant string  `json:"variant,omitempty"` // how it computes large products
 	Memory  uint64  `json:"memory,omitempty"`  // bytes for tensors
+	Shared  bool    `json:"shared,omitempty"`  // these are the machine's own memory
 	Speed   float64 `json:"gop_s,omitempty"`   // of large products, in 10⁹ operations a second
 }
 
@@ -56,6 +57,7 @@ func (i Info) Describe() string {
 type Status struct {
 	Info               // zero until a card has been chosen
 	Err      error     // why there is no card, or why it was withdrawn
+	Open     bool      // some of its memory is taken, if only by weights that wait for the next task
 	Products uint64    // that it computed
 	UsedAt   time.Time // when it ran the last list
 }
@@ -87,7 +89,9 @@ func (t Task) NewChecker() *tensor.Checker {
 type Loan interface {
 	// Run validates and runs an untrusted list from AppendList. took leaves out the waits for other tasks and for files.
 	Run(ctx context.Context, list []byte) (reply []byte, took time.Duration, err error)
-	// End frees the tensors, and tests the card again. Only if it succeeds can the replies be relied on. Call it once.
+	// Test tests the card again. Only if it succeeds can the replies so far be relied on.
+	Test(ctx context.Context) error
+	// End frees the tensors, and then does as Test does. Call it once.
 	End(ctx context.Context) error
 }
 
