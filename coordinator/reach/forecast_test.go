@@ -30,7 +30,8 @@ func TestForecast(t *testing.T) {
 	} {
 		f := NewFleet()
 		for n, h := range c.hosts {
-			h.ID, h.Account = task.HostID(n+1), task.AccountID(n+1)
+			h.ID = task.HostID(n + 1)
+			h.Account = task.AccountID(n + 1)
 			h.AllowAll = true
 			h.TensorRoom = 1
 			f.Note(&h, false)
