@@ -5,7 +5,7 @@ import "golang.org/x/sys/cpu"
 var (
 	i8AVX512VNNI = kernel{8, 32, 4, tileI8AVX512, unsignedRow, packQuads, nil}
 	i8AVXVNNI    = kernel{3, 32, 4, tileI8AVXVNNI, unsignedRow, packQuads, nil}
-	i8AVX2       = kernel{4, 16, 2, tileI8AVX2, widenRow, packPairs, nil}
+	i8AVX2       = kernel{4, 16, 2, tileI8AVX2, widenRow, widenPanel, nil}
 	f32AVX512    = kernel{8, 32, 1, tileF32AVX512, copyRow, copyPanel[[128]byte], nil}
 	f64AVX512    = kernel{8, 16, 1, tileF64AVX512, copyRow, copyPanel[[128]byte], nil}
 
@@ -56,7 +56,23 @@ func widenRow(to, from []byte) {
 	for i, x := range from[whole:] {
 		wide[2*i], wide[2*i+1] = x, byte(int8(x)>>7)
 	}
+	clear(to[2*len(from):][:2]) // the rest of an odd step
+	crossRow((len(from)+1)/2, &to[0])
 }
+
+func widenPanel(steps int, panel, b *byte, stride int) {
+	packPairs(steps, panel, b, stride)
+	crossPanel(steps, panel)
+}
+
+// rowSumAt is where crossRow stores its sum in a strip's row.
+const rowSumAt = maxSteps * 8
+
+//go:noescape
+func crossRow(steps int, row *byte)
+
+//go:noescape
+func crossPanel(steps int, panel *byte)
 
 //go:noescape
 func flipSigns(to, from *byte, n int)

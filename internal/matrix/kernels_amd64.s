@@ -70,20 +70,44 @@
 #define BEGIN256 MOVQ DI, AX; ROWS256(LOAD256)
 #define END256 ROWS256(STORE256); VZEROUPPER; RET
 
-#define ADD_I16_256(step, row, left, right) \
-	VPBROADCASTD (row*const_stripStride+step*4)(SI), Y10; \
+#define ADD_I16_256(row, left, right) \
+	VPBROADCASTD STRIP(row), Y10; \
 	VPMADDWD     Y8, Y10, Y11;    \
 	VPMADDWD     Y9, Y10, Y10;    \
 	VPADDD       Y11, left, left; \
 	VPADDD       Y10, right, right
 
-#define STEP_I16_256(step) \
-	VMOVUPS (step*64)(DX), Y8;    \
-	VMOVUPS (step*64+32)(DX), Y9; \
-	ADD_I16_256(step, 0, Y0, Y1); \
-	ADD_I16_256(step, 1, Y2, Y3); \
-	ADD_I16_256(step, 2, Y4, Y5); \
-	ADD_I16_256(step, 3, Y6, Y7)
+// Winograd's inner product takes two steps with half the multiplications, of which Zen 2 and Haswell can do only one in
+// a cycle: a·b + a′·b′ = (a + b′)(a′ + b) − a·a′ − b·b′. Y8 and Y9 hold b, Y10 and Y11 b′, Y12 a, and Y13 a′.
+#define CROSS(b, bNext, sum) \
+	VPADDW   bNext, Y12, Y14; \
+	VPADDW   b, Y13, Y15;     \
+	VPMADDWD Y14, Y15, Y14;   \
+	VPADDD   Y14, sum, sum
+
+#define CROSS_ROW(step, row, left, right) \
+	VPBROADCASTD (row*const_stripStride+step*4)(SI), Y12;   \
+	VPBROADCASTD (row*const_stripStride+step*4+4)(SI), Y13; \
+	CROSS(Y8, Y10, left);                                   \
+	CROSS(Y9, Y11, right)
+
+#define TWO_STEPS(step) \
+	VMOVDQU (step*64)(DX), Y8;     \
+	VMOVDQU (step*64+32)(DX), Y9;  \
+	VMOVDQU (step*64+64)(DX), Y10; \
+	VMOVDQU (step*64+96)(DX), Y11; \
+	CROSS_ROW(step, 0, Y0, Y1);    \
+	CROSS_ROW(step, 1, Y2, Y3);    \
+	CROSS_ROW(step, 2, Y4, Y5);    \
+	CROSS_ROW(step, 3, Y6, Y7)
+
+// The sums of a·a′ are at the end of the strip's rows, and those of b·b′ are in Y8 and Y9.
+#define UNCROSS(row, left, right) \
+	VPBROADCASTD (row*const_stripStride+const_rowSumAt)(SI), Y10; \
+	VPSUBD       Y8, left, left;   \
+	VPSUBD       Y10, left, left;  \
+	VPSUBD       Y9, right, right; \
+	VPSUBD       Y10, right, right
 
 // A tile of AVX-VNNI has three rows of four vectors. Y12 to Y14 hold a step of A, and Y15 a quarter of one of B.
 #define ROWS_VNNI(do) do(Y0, Y1, Y2, Y3); do(Y4, Y5, Y6, Y7); do(Y8, Y9, Y10, Y11)
@@ -162,37 +186,97 @@ step:
 	NEXT_STEP(4, 128)
 	END512
 
-// tileI8AVX2 takes four steps at a time, and then the rest one by one. R8 walks along ahead.
+// tileI8AVX2 takes eight steps at a time in Winograd's way, and then the rest one by one. R8 walks along ahead.
 TEXT ·tileI8AVX2(SB), NOSPLIT, $0-48
 	TILE_ARGUMENTS
-	MOVQ ahead+40(FP), R8
+	MOVQ    ahead+40(FP), R8
 	BEGIN256
-	SUBQ $4, CX
-	JLT  rest
+	IMUL3Q  $64, CX, AX
+	VMOVDQU (DX)(AX*1), Y8
+	VMOVDQU 32(DX)(AX*1), Y9
+	ROWS256(UNCROSS)
+	SUBQ    $8, CX
+	JLT     rest
 	PCALIGN $32
 
-four:
-	STEP_I16_256(0)
-	STEP_I16_256(1)
-	STEP_I16_256(2)
-	STEP_I16_256(3)
+eight:
+	TWO_STEPS(0)
+	TWO_STEPS(2)
 	PREFETCHT1 (R8)
-	ADDQ       $(4*const_aheadPerStep), R8
-	ADDQ       $16, SI
-	ADDQ       $256, DX
-	SUBQ       $4, CX
-	JGE        four
+	TWO_STEPS(4)
+	TWO_STEPS(6)
+	PREFETCHT1 64(R8)
+	ADDQ       $(8*const_aheadPerStep), R8
+	ADDQ       $32, SI
+	ADDQ       $512, DX
+	SUBQ       $8, CX
+	JGE        eight
 
 rest:
-	ADDQ $4, CX
+	ADDQ $8, CX
 	JZ   done
 
 step:
-	STEP_I16_256(0)
+	VMOVDQU (DX), Y8
+	VMOVDQU 32(DX), Y9
+	ROWS256(ADD_I16_256)
 	NEXT_STEP(4, 64)
 
 done:
 	END256
+
+// crossRow stores the sum of a·a′ over the steps that the tile takes in that way. Odd lanes repeat the even ones.
+TEXT ·crossRow(SB), NOSPLIT, $0-16
+	MOVQ  steps+0(FP), CX
+	MOVQ  row+8(FP), SI
+	LEAQ  const_rowSumAt(SI), DI
+	VPXOR Y0, Y0, Y0
+	JMP   next
+
+eight:
+	VPSHUFD  $0xb1, (SI), Y1
+	VPMADDWD (SI), Y1, Y1
+	VPADDD   Y1, Y0, Y0
+	ADDQ     $32, SI
+
+next:
+	SUBQ         $8, CX
+	JGE          eight
+	VEXTRACTI128 $1, Y0, X1
+	VPADDD       X1, X0, X0
+	VPSHUFD      $2, X0, X1
+	VPADDD       X1, X0, X0
+	VMOVD        X0, (DI)
+	VZEROUPPER
+	RET
+
+// crossPanel stores each column's sum of b·b′ after a panel's steps.
+TEXT ·crossPanel(SB), NOSPLIT, $0-16
+	MOVQ   steps+0(FP), CX
+	MOVQ   panel+8(FP), DX
+	IMUL3Q $64, CX, DI
+	ADDQ   DX, DI
+	ANDQ   $-8, CX
+	VPXOR  Y0, Y0, Y0
+	VPXOR  Y1, Y1, Y1
+	JMP    next
+
+two:
+	VMOVDQU  (DX), Y2
+	VMOVDQU  32(DX), Y3
+	VPMADDWD 64(DX), Y2, Y2
+	VPMADDWD 96(DX), Y3, Y3
+	VPADDD   Y2, Y0, Y0
+	VPADDD   Y3, Y1, Y1
+	ADDQ     $128, DX
+
+next:
+	SUBQ    $2, CX
+	JGE     two
+	VMOVDQU Y0, (DI)
+	VMOVDQU Y1, 32(DI)
+	VZEROUPPER
+	RET
 
 TEXT ·tileI8AVXVNNI(SB), NOSPLIT, $0-48
 	TILE_ARGUMENTS

@@ -152,7 +152,7 @@ func (r *room) multiply(k *kernel, p *Product) {
 }
 
 // panel returns the panel for the tiles that begin offset bytes into a row of C. Panels follow each other closely, so
-// that they fill the cache evenly. Each has room for one extra step, which VNNI's kernels need.
+// that they fill the cache evenly. Each has room for one extra step, in which some kernels keep sums.
 func (r *room) panel(offset, steps int) *byte { return &r.panels[offset*(steps+1)] }
 
 // packPanels packs all of B. Only integers have groups of several terms, so zeros that fill one up change no sum.
