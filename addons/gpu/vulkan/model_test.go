@@ -23,7 +23,6 @@ func BenchmarkModel(b *testing.B) {
 		{"Q8_0/256", tensor.Q80, tensor.Q80, 256, 0},
 		{"Q4_K_M/64", tensor.Q4K, tensor.Q6K, 64, 0},
 		{"Q4_K_M/64/stored", tensor.Q4K, tensor.Q6K, 64, math.MaxUint64},
-		{"Q4_K_M/44/stored", tensor.Q4K, tensor.Q6K, 44, math.MaxUint64}, // a cache for 16 requests of 1,000 tokens
 	} {
 		b.Run(run.name, func(b *testing.B) {
 			c, m := card(b), transformer.New(transformer.Llama8B, run.usual, run.finer, run.sequences)
@@ -37,5 +36,18 @@ func BenchmarkModel(b *testing.B) {
 			m.Benchmark(b, task)
 			b.ReportMetric(float64(c.Memory-c.free)/1e9, "GB")
 		})
+	}
+}
+
+// The cache is that of 16 requests of 1,000 tokens. Nothing is computed, so an emulated card will do.
+func TestALargeModelFitsASmallCard(t *testing.T) {
+	c, m := card(t), transformer.New(transformer.Llama8B, tensor.Q4K, tensor.Q6K, 42)
+	task := c.Begin(math.MaxUint64, fresh(bytes.NewReader(m.File)))
+	defer task.Close()
+	err := task.Run(m.List, nil)
+	used := float64(c.Memory-c.free) / 1e9
+	t.Logf("%.2f GB", used)
+	if err != nil || used > 7 {
+		t.Errorf("%.2f GB, %v", used, err)
 	}
 }

@@ -73,7 +73,8 @@ def run_task(model, *flags):
         body = {"prompt": ["a comet", "is"], "max_tokens": 4, "logprobs": 5, "echo": True}
         Path(folder, "requests.jsonl").write_text(json.dumps({"custom_id": "a", "url": "/v1/completions", "body": body}))
         command = ["sheaf", "task", "run", model.with_name("llama.wasm"), "--in", folder, "--tensors=10GiB", "--memory=1GiB", "--json"]
-        done = json.loads(subprocess.check_output([*command, *flags]))
+        done = json.loads(subprocess.run([*command, *flags], stdout=subprocess.PIPE, check=False).stdout)
+    assert done["ok"], done
     assert not flags or (done["gpu"]["products"] and "dropped" not in done["gpu"]), done
     return done["output"], done["work"]
 
