@@ -67,7 +67,8 @@ func (h Helper) command() ([]string, error) {
 }
 
 // environment has the drivers' variables. It forbids their caches, unless the user has given them a directory.
-func (h Helper) environment() []string {
+// A Mesa that was built without memfd_create, such as conda-forge's, needs some directory in order to start.
+func (h Helper) environment(scratch string) []string {
 	kept := slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		return !slices.ContainsFunc(driverVariables, func(prefix string) bool { return strings.HasPrefix(variable, prefix) })
 	})
@@ -76,10 +77,9 @@ func (h Helper) environment() []string {
 	}
 	if dir := os.Getenv(CacheVariable); filepath.IsAbs(dir) {
 		_ = os.MkdirAll(dir, 0o700) // otherwise the driver fails, or does without
-		// A Mesa that was built without memfd_create, such as conda-forge's, does not start without the last one.
 		return append(kept, CacheVariable+"="+dir, "MESA_SHADER_CACHE_DIR="+dir, "__GL_SHADER_DISK_CACHE_PATH="+dir, "XDG_RUNTIME_DIR="+dir)
 	}
-	return append(kept, "MESA_SHADER_CACHE_DISABLE=true", "__GL_SHADER_DISK_CACHE=0")
+	return append(kept, CacheVariable+"="+scratch, "XDG_RUNTIME_DIR="+scratch, "MESA_SHADER_CACHE_DISABLE=true", "__GL_SHADER_DISK_CACHE=0")
 }
 
 // process is a running helper. It is killed as soon as its context ends, whose cause says why. The cause is
@@ -90,8 +90,8 @@ type process struct {
 	pipes Pipes
 }
 
-// start runs a helper.
-func (p *process) start(h Helper, o Options) error {
+// start runs a helper, which may write in scratch.
+func (p *process) start(h Helper, o Options, scratch string) error {
 	command, err := h.command()
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (p *process) start(h Helper, o Options) error {
 	options, _ := json.Marshal(o) // numbers cannot fail
 	cmd := exec.Command(command[0], slices.Concat(command[1:], []string{Protocol, string(options)})...)
 	cmd.Stdin, cmd.Stdout = stdin, stdout
-	cmd.Env = h.environment()
+	cmd.Env = h.environment(scratch)
 	cmd.WaitDelay = time.Second
 	go func() { p.stop(p.run(cmd, h.Eager, stdin, stdout)) }()
 	return nil

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -139,7 +140,9 @@ func (l *Lender) start() {
 
 // test makes a server ready, or stops it.
 func (l *Lender) test(s *server, o Options) {
-	if err := s.start(l.helper, o); err != nil {
+	scratch, _ := os.MkdirTemp("", "sheaf-gpu-") // most drivers do without it
+	defer os.RemoveAll(scratch)
+	if err := s.start(l.helper, o, scratch); err != nil {
 		s.stop(err)
 		return
 	}

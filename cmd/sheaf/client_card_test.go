@@ -20,8 +20,6 @@ func lavapipe(ts *testscript.TestScript, _ bool, _ []string) {
 		ts.Fatalf("building sheaf-gpu: %v: %s", err, out)
 	}
 	ts.Setenv(gpu.HelperVariable, helper)
-	ts.Check(os.Mkdir(ts.MkAbs("shaders"), 0o700))
-	ts.Setenv(gpu.CacheVariable, ts.MkAbs("shaders"))
 	for _, name := range []string{"VK_DRIVER_FILES", "LD_LIBRARY_PATH"} {
 		ts.Setenv(name, os.Getenv(name))
 	}
