@@ -172,6 +172,7 @@ func (s *JobSpec) Examine(level uint8, e Exams) *JobSpec {
 		exam.Program, exam.Meter, exam.Limits = r.Program, r.Meter, r.Limits
 	} else {
 		exam.Stdin = s.Stdin
+		exam.Forecast = s.Forecast
 	}
 	if level == 0 && s.Compare == nil {
 		exam.Setup = s.Setup

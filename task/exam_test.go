@@ -75,3 +75,13 @@ func FuzzDecodeExams(f *testing.F) {
 		}
 	})
 }
+
+func TestARevisionOfAModelFitsTheSameMachines(t *testing.T) {
+	s := task.JobSpec{Forecast: task.Forecast{Work: 7, Packed: 9}, Reduce: &task.Reduce{}}
+	if got := s.Examine(0, task.Exams{Count: 1}).Forecast; got != s.Forecast {
+		t.Errorf("the revision of the tasks has the forecast %+v", got)
+	}
+	if got := s.Examine(1, task.Exams{Count: 1}).Forecast; got != (task.Forecast{}) {
+		t.Errorf("the revision of the reduction has the forecast %+v", got)
+	}
+}
