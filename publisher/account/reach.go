@@ -50,7 +50,7 @@ func (a *Account) Reach(ctx context.Context, project string, jobs ...*task.JobSp
 			needs := protocol.NeedsOf(job, level)
 			if m := &needs.Model; m.Work > 0 && len(jobs) == 1 {
 				m.Tasks = job.Count(0)
-				m.Runs = uint64(math.Ceil(float64(m.Tasks) * publisher.Executions(job.Check, m.Tasks)))
+				m.Runs = uint64(math.Ceil(float64(m.Tasks) * publisher.Executions(job.Check, task.MaxTasks))) // all hosts start as experienced
 			}
 			path := needs.Path(project)
 			if _, asked := answers[path]; !asked {
