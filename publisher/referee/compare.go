@@ -126,7 +126,7 @@ func (c *comparison) draftsFor(ctx context.Context, parts []place) (text []byte)
 // confirms reports whether a place is right without a look at its whole task.
 func (c *comparison) confirms(ctx context.Context, p place) (bool, error) {
 	claimed := c.claimed[p.task]
-	if c.superseded && c.gaveUp(c.level, claimed.Exit) || c.unanswered(p) { // it was retried, or shows as failed
+	if c.retried(claimed) || c.unanswered(p) {
 		return true, nil
 	}
 	if p.part == whole || c.known(place{p.task, whole}) {
@@ -140,6 +140,9 @@ func (c *comparison) confirms(ctx context.Context, p place) (bool, error) {
 	defer c.job.mu.Unlock()
 	return c.record.level(0).Parts[p.String()] == answers[p.part], nil
 }
+
+// retried reports whether a task was retried by a later job of its sweep, or else shows as failed.
+func (s *sampler) retried(r result) bool { return s.superseded && s.gaveUp(s.level, r.Exit) }
 
 // count returns the number of units in some pieces.
 func (s *sampler) count(pieces ...[]place) (n uint64) {

@@ -11,6 +11,7 @@ import (
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
 )
 
 // Forecast says how long this machine will take for a planned job's sample, if the job runs a model on tensors.
@@ -36,6 +37,7 @@ func (r *Referee) Forecast(ctx context.Context, p *publisher.Plan) {
 	}
 	model.Work *= size / atOnce
 	took := time.Duration(model.Takes(here)) * time.Millisecond
-	r.Say("The sample of %s will take about %s on this machine's %s.",
-		terminal.Plural(size, cmp.Or(s.units.name, "task")), quantity.DurationText(max(time.Second, took.Round(time.Second))), where)
+	unit, missed := cmp.Or(s.units.name, "task"), validation.Round(0).WrongAtMost(s.units.count, size)
+	r.Say("The sample of %s will take about %s on this machine's %s, and can miss %s.",
+		terminal.Plural(size, unit), quantity.DurationText(max(time.Second, took.Round(time.Second))), where, terminal.Plural(missed, "wrong "+unit))
 }

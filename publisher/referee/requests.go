@@ -6,10 +6,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
 	"github.com/sheafgrid/sheaf/task"
+	"github.com/sheafgrid/sheaf/validation"
 )
 
 // A task that takes a graphics card minutes can take this machine days. On tensors, no answer depends on its neighbours,
@@ -25,8 +27,16 @@ const (
 // byRequest reports whether single requests decide.
 func (s *sampler) byRequest() bool { return s.units.name == unitRequest && s.spec.Limits.Tensors > 0 }
 
-// unanswered reports whether a request's task has failed. Users see that, and only the whole task could disprove it.
+// unanswered reports whether a request's task has failed. Only the whole task could disprove that.
 func (s *sampler) unanswered(p place) bool { return s.byRequest() && s.claimed[p.task].Exit != 0 }
+
+// discounted returns the size of a sample whose bound also covers the unanswered requests, since a liar may have made
+// their tasks fail. The cluster derives its statement from that size alone.
+func (s *sampler) discounted(round validation.Round, sample int) uint64 {
+	n := s.units.count
+	wrong := min(n, round.WrongAtMost(n, uint64(sample))+s.inFailedTasks)
+	return uint64(sort.Search(sample, func(k int) bool { return round.WrongAtMost(n, uint64(k+1)) < wrong }))
+}
 
 // answerLines returns a result's answers. It returns none unless there are so many, and, where they decide, unless the
 // task has counted them as llama.wasm does.
@@ -120,4 +130,16 @@ func (s *sampler) narrow(ctx context.Context, tasks []place) {
 			}
 		}
 	}
+}
+
+// knownRequests returns the requests of some tasks whose answers this machine has.
+func (s *sampler) knownRequests(tasks []uint64) (places []place) {
+	for _, i := range tasks {
+		for _, p := range s.partsOf(i) {
+			if s.byRequest() && s.known(p) {
+				places = append(places, p)
+			}
+		}
+	}
+	return places
 }

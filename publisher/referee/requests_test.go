@@ -1,13 +1,16 @@
 package referee
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/sheafgrid/sheaf/protocol"
+	"github.com/sheafgrid/sheaf/publisher"
 	"github.com/sheafgrid/sheaf/publisher/local"
+	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
@@ -118,5 +121,76 @@ func TestTargetsAreSingleRequestsThatHaveAnswers(t *testing.T) {
 	s.narrow(t.Context(), voted)
 	if got := s.choose(voted, nil, 10); s.count(got) != 2 || got[0].task != 0 || got[1].task != 2 {
 		t.Errorf("the targets are %v, want a request of task 0 and one of task 2", got)
+	}
+}
+
+// answeredSampler returns the sampler of 100 tasks of 100 requests, the first of which have some results. The others are
+// right, and this machine knows every answer already.
+func answeredSampler(first ...result) *sampler {
+	const tasks, perTask = 100, 100
+	s := requestSampler(tasks, perTask)
+	s.spec.Split.Kind, s.spec.Split.Lines.Tasks = task.SplitLines, tasks
+	returned := append(first, slices.Repeat([]result{answering(strings.Repeat(goodAnswer, perTask), perTask, 0)}, tasks-len(first))...)
+	s.results = func(_ context.Context, _ uint8, _ bool, fn func(uint64, result)) error {
+		for i, r := range returned {
+			fn(uint64(i), r)
+		}
+		return nil
+	}
+	for unit := range s.units.count {
+		s.record.level(0).Parts[s.units.at(unit).String()] = task.Sum([]byte(goodAnswer))
+	}
+	return s
+}
+
+func TestTheBoundCoversRequestsWhoseTasksMayHaveFailedFalsely(t *testing.T) {
+	for _, c := range []struct {
+		exit       task.Exit
+		tasks      int
+		superseded bool
+		least      uint64
+		state      string
+	}{
+		{0, 0, false, 105, protocol.SampleCertified},
+		{1, 2, false, 305, protocol.SampleCertified},
+		{1, 50, false, 5105, protocol.SampleSpotChecked},
+		{1, 50, true, 5105, protocol.SampleSpotChecked},
+		{task.ExitFailed, 50, false, 5105, protocol.SampleSpotChecked},
+		{task.ExitFailed, 50, true, 105, protocol.SampleCertified},
+		{task.ExitFailed, 100, false, 10_000, protocol.SampleSpotChecked},
+	} {
+		failed := printing("")
+		failed.Exit = c.exit
+		s := answeredSampler(slices.Repeat([]result{failed}, c.tasks)...)
+		s.superseded = c.superseded
+		x, err := s.sample(t.Context(), &budget{}, 0)
+		var f Finding
+		f.add(0, x)
+		if err != nil || f.State != c.state || f.WrongAtMost < c.least || c.tasks == 0 && f.Sample != 300 {
+			t.Errorf("%+v: the job is %s; %v", c, f.Statement, err)
+		}
+	}
+}
+
+func TestASuspectMeetsEveryAnswerThatIsKnown(t *testing.T) {
+	s := requestSampler(3, 1000)
+	want := []place{{1, 7}, {1, 900}}
+	for _, p := range append(want, place{2, 5}) {
+		s.record.level(0).Parts[p.String()] = task.Digest{1}
+	}
+	if got := s.knownRequests([]uint64{0, 1}); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestTheForecastSaysWhatASampleCanMiss(t *testing.T) {
+	p := &publisher.Plan{Requests: 1000, Spec: *requestSampler(10, 100).spec}
+	p.Spec.Split = task.Split{Kind: task.SplitLines, Lines: task.Lines{Path: table.RequestsPath, Tasks: 10}}
+	p.Spec.Inputs = []task.Input{{Path: "model.gguf"}}
+	p.Spec.Part, p.Spec.Forecast.Work = 100, 1
+	var said string
+	New(nil, Config{Say: func(format string, args ...any) { said = fmt.Sprintf(format, args...) }}).Forecast(t.Context(), p)
+	if !strings.Contains(said, "30 requests") || !strings.Contains(said, "can miss 100 wrong requests") {
+		t.Errorf("got %q", said)
 	}
 }

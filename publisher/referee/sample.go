@@ -34,6 +34,8 @@ type sampler struct {
 
 	claimed map[uint64]result // the cluster's results for the tasks that may be compared
 	below   map[uint64]result // the results that a reduction's drawn tasks read
+
+	inFailedTasks uint64 // requests
 }
 
 // focus is how the results are going to be used, which decides what a sample looks at.
@@ -159,8 +161,12 @@ func (s *sampler) fix(ctx context.Context, keep []place) (voted []place, err err
 	examiner, _ := s.spec.Examiner()
 	var root, below task.Digest
 	var work uint64
+	s.inFailedTasks = 0
 	root, s.claimed, err = s.readLevel(ctx, s.level, !examiner.IsZero() || s.units.name != "", func(i uint64, r result) bool {
 		work += r.work
+		if s.byRequest() && r.Exit != 0 && !s.retried(r) {
+			s.inFailedTasks += s.units.size(place{i, whole})
+		}
 		if r.voted && len(voted) < maxVotedTargets {
 			voted, wanted[i] = append(voted, place{i, whole}), true
 		}
@@ -224,6 +230,7 @@ func (s *sampler) sample(ctx context.Context, b *budget, age task.Millis) (level
 	for _, tasks := range [][]place{suspects, voted, read} {
 		s.narrow(ctx, tasks)
 	}
+	suspects = append(suspects, s.knownRequests(x.Suspects)...)
 	targets := s.choose(slices.Concat(voted, read, extremes), slices.Concat(suspects, floor), validation.Targeted(wanted))
 
 	began := time.Now()
@@ -257,7 +264,7 @@ func (s *sampler) sample(ctx context.Context, b *budget, age task.Millis) (level
 		}
 	default:
 		drawn := slices.DeleteFunc(append(floor, rest[:extra]...), s.unanswered)
-		x.Sample = uint64(len(drawn))
+		x.Sample = s.discounted(x.Round, len(drawn))
 		for _, p := range s.choose(targets, drawn, s.units.count) {
 			x.Targeted += s.units.size(p)
 		}
