@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sheafgrid/sheaf/internal/pace"
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/task"
@@ -193,7 +194,7 @@ func (s *sampler) learn(ctx context.Context, piece []place, drafts func(context.
 }
 
 func (s *sampler) learnParts(ctx context.Context, parts []place, drafts []byte) error {
-	answers, err := s.computeParts(ctx, parts, drafts)
+	answers, err := s.computeParts(ctx, parts, drafts, sandbox.Anywhere)
 	s.edit(0, false, func(x *levelRecord) {
 		for k, answer := range answers {
 			x.Parts[parts[k].String()] = answer

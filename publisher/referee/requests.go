@@ -8,8 +8,10 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/sheafgrid/sheaf/internal/sandbox"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher/account"
+	"github.com/sheafgrid/sheaf/publisher/local"
 	"github.com/sheafgrid/sheaf/task"
 	"github.com/sheafgrid/sheaf/validation"
 )
@@ -58,14 +60,19 @@ func (s *sampler) answerLines(ctx context.Context, r result, requests int) ([][]
 }
 
 // repeatRequest returns the digest of a request's answer. It computes that alone and behind another request, because
-// a user's own runtime may break the rule about neighbours.
+// a user's own runtime may break the rule about neighbours. The first run is on the CPU, if the model fits there, so that
+// a faulty card convicts nobody.
 func (s *sampler) repeatRequest(ctx context.Context, p place) (answer task.Digest, _ error) {
 	behind := []place{{p.task, 0}, p}
 	if s.units.size(place{p.task, whole}) == 1 { // the job's limits may not cover two
 		behind = behind[1:]
 	}
+	where := []sandbox.Place{sandbox.OnCPU, sandbox.Anywhere}
+	if room := local.Memory(); room > 0 && room < s.spec.Limits.TotalMemory() {
+		where[0] = sandbox.Anywhere
+	}
 	for k, parts := range [][]place{{p}, behind} {
-		got, err := s.computeParts(ctx, parts, nil)
+		got, err := s.computeParts(ctx, parts, nil, where[k])
 		if got == nil {
 			return answer, cmp.Or(err, errTooSlow)
 		}

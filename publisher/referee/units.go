@@ -189,7 +189,7 @@ func (j *job) requestsPerPiece(requests int) int {
 const maxScattered = 256
 
 // computeParts runs some units in one task, and returns the digests of their answers. It returns none if that task fails.
-func (s *sampler) computeParts(ctx context.Context, parts []place, drafts []byte) ([]task.Digest, error) {
+func (s *sampler) computeParts(ctx context.Context, parts []place, drafts []byte, where sandbox.Place) ([]task.Digest, error) {
 	files := s.filesFor()
 	defer files.Close()
 	o, err := s.run(ctx, 0, func() (q sandbox.Request, err error) {
@@ -222,7 +222,9 @@ func (s *sampler) computeParts(ctx context.Context, parts []place, drafts []byte
 			}
 			t.Args[len(t.Args)-1] = s.spec.CallsArg(numbers...)
 		}
-		return files.Request(ctx, &t)
+		q, err = files.Request(ctx, &t)
+		q.Place = where
+		return q, err
 	})
 	if errors.Is(err, sandbox.ErrWallLimit) || errors.Is(err, sandbox.ErrOutgrown) {
 		return nil, nil
