@@ -417,6 +417,11 @@ func (pl *planner) planLines(ctx context.Context, p *Plan, text *list, count cou
 // DefaultBound is the bound of a large job whose file does not say how results are checked.
 const DefaultBound = task.BoundScale / 1000
 
+// OnlyFiltered reports whether a job has the default bound for the sake of its spot checks, but is too small to show it.
+func OnlyFiltered(bound uint32, strict bool, tasks uint64) bool {
+	return bound == DefaultBound && !strict && !validation.FloorShows(tasks, bound)
+}
+
 // cheapest returns the check of a job whose file names none. Spot checks replace the replicas only if the default sample
 // is large enough to show their bound, or to certify a model's answers. Native programs keep their replicas, since their
 // results are compared within one class of machines. So do jobs with reuse, which take over only confirmed results.

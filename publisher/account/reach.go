@@ -125,8 +125,14 @@ func (r *Reach) forecast() string {
 	if r.Seconds == 0 || !r.Enough {
 		return ""
 	}
-	return fmt.Sprintf("\nOn %s and %s, the job takes about %s, if they have the model and no other jobs.",
-		terminal.Plural(r.Cards, "graphics card"), terminal.Plural(r.Cores, "CPU core"), terminal.MillisText(uint64(r.Seconds)*1000))
+	var on []string
+	if r.Cards > 0 {
+		on = append(on, terminal.Plural(r.Cards, "graphics card"))
+	}
+	if r.Cores > 0 {
+		on = append(on, terminal.Plural(r.Cores, "CPU core"))
+	}
+	return fmt.Sprintf("\nOn %s, the job takes about %s, not counting downloads and other jobs.", strings.Join(on, " and "), terminal.MillisText(uint64(r.Seconds)*1000))
 }
 
 // Text describes the reach in a few lines, or in one if all is well.

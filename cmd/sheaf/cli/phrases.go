@@ -12,6 +12,9 @@ import (
 	"github.com/sheafgrid/sheaf/task/charter"
 )
 
+// SpotChecked replaces CheckText for a job that is publisher.OnlyFiltered.
+const SpotChecked = "computed once and spot-checked"
+
 // CheckText describes how each task's result is checked.
 func CheckText(replicate uint8, bound uint32, proof, sites bool) string {
 	by := "different accounts"
@@ -22,7 +25,7 @@ func CheckText(replicate uint8, bound uint32, proof, sites bool) string {
 	case proof:
 		return "computed once, with its proof verified by two accounts"
 	case bound > 0:
-		return "computed once and spot-checked, aiming for at most " + task.BoundText(bound) + " wrong"
+		return SpotChecked + ", aiming for at most " + task.BoundText(bound) + " wrong"
 	case replicate < 2:
 		return "computed once, by one account"
 	case replicate == 2:

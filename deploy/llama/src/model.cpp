@@ -62,7 +62,6 @@ void Model::load(bool with_weights)
 
 Tokens Model::tokenize(const std::string &text, bool add_special) const
 {
-	constexpr size_t most_per_token = 16; // bytes; tokenizing a very long text can take minutes
 	if (text.size() > most_per_token * longest)
 		throw std::runtime_error("the prompt has " + std::to_string(text.size()) + " bytes, but the context has room for " + std::to_string(longest) + " tokens");
 	Tokens tokens(text.size() + 8);

@@ -11,6 +11,8 @@
 
 using Tokens = std::vector<llama_token>;
 
+constexpr size_t most_per_token = 16; // bytes; tokenizing a very long text can take minutes
+
 class Model {
 public:
 	// The constructor throws an error that says why the files cannot be used. It uses Sheaf's tensors if they cover the model,

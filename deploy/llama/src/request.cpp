@@ -369,7 +369,7 @@ void read_drafts(const Model &model, const std::string &line, Request &request)
 		const json answer = json::parse(line), &body = answer.at("response").at("body");
 		for (size_t i = 0; i < request.sequences.size(); i++) {
 			Sequence &s = request.sequences[i];
-			s.draft = Draft(model, claimed_text(body, i).get<std::string>().substr(s.echoed.size()));
+			s.draft = Draft(model, claimed_text(body, i).get<std::string>().substr(s.echoed.size(), most_per_token * (s.limit - s.prompt)));
 		}
 	} catch (const std::bad_alloc &) {
 		throw;

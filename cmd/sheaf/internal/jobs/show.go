@@ -137,7 +137,11 @@ func showJob(a *app, j protocol.JobView, spec *task.JobSpec, known protocol.Stat
 	if j.PartOf != nil {
 		a.Say("  part of      %s", placeText(j.PartOf))
 	}
-	a.Say("  check        each task %s", cli.CheckText(j.Replicate, j.Bound, !j.Proof.IsZero(), j.TrustedSites))
+	check := cli.CheckText(j.Replicate, j.Bound, !j.Proof.IsZero(), j.TrustedSites)
+	if len(j.Levels) > 0 && publisher.OnlyFiltered(j.Bound, j.Strict, j.Levels[0].Tasks) {
+		check = cli.SpotChecked
+	}
+	a.Say("  check        each task %s", check)
 	if !j.Compare.IsZero() {
 		a.Say("  compare      if outputs are not bit-identical, program %s decides whether they match", j.Compare.Short())
 	}

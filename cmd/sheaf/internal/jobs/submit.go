@@ -152,7 +152,11 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 		if job.Spec.Packed() {
 			result.Calls = job.Spec.Rows()
 		}
-		what += ", each " + cli.CheckText(job.Spec.Check.Replicate, job.Spec.Check.Bound, job.Spec.Prove != nil, job.Spec.Check.TrustedSites)
+		check := cli.CheckText(job.Spec.Check.Replicate, job.Spec.Check.Bound, job.Spec.Prove != nil, job.Spec.Check.TrustedSites)
+		if publisher.OnlyFiltered(job.Spec.Check.Bound, job.Strict, job.Spec.Count(0)) {
+			check = cli.SpotChecked
+		}
+		what += ", each " + check
 	} else {
 		result.Steps = len(plan.Chain.Steps)
 	}
