@@ -28,6 +28,10 @@ const (
 	maxBuffers   = 4000 // some drivers allow only 4,096 allocations
 	stagingBytes = 2 * tensor.MaxData
 	scratchBytes = 16 << 20 // small enough for the cache of many cards
+
+	// Two tasks leave room for the self-test, which runs while they have their tensors.
+	taskBuffers = 1900
+	spareBytes  = 16 << 20
 )
 
 // buffer is one allocation.

@@ -93,6 +93,9 @@ func (t *Task) add(op *tensor.Op) {
 	}
 	t.room -= min(t.room, r.Bytes())
 	t.tensors = append(t.tensors, r)
+	if len(t.tensors) > taskBuffers {
+		t.card.fail(ErrFull)
+	}
 }
 
 func (t *Task) write(l tensor.List, op *tensor.Op) {

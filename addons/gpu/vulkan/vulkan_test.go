@@ -213,6 +213,36 @@ func TestAFullCardMakesRoomOrRefusesAndGoesOn(t *testing.T) {
 	}
 }
 
+// The self-test runs before each checkpoint, while tasks have their tensors.
+func TestATaskLeavesRoomForTheSelfTest(t *testing.T) {
+	c := card(t)
+	model, many := sample.NewBuilder(1), sample.NewBuilder(2)
+	for range 48 {
+		model.Load(tensor.Weights, tensor.Q4K, 256, 4096)
+	}
+	for range maxBuffers - c.count {
+		many.Create(tensor.Floats, 1, 16)
+	}
+	hidden := c.free - 44<<20
+	c.free -= hidden
+	defer func() { c.free += hidden }()
+	for b, want := range map[*sample.Builder]error{model: nil, many: ErrFull} {
+		task := c.Begin(48*model.List.Ops[0].Shape().Bytes(), fresh(bytes.NewReader(b.File)))
+		if err := task.Run(b.List, nil); !errors.Is(err, want) {
+			t.Errorf("%d tensors: got %v, want %v", len(b.List.Ops), err, want)
+		}
+		err := sample.SelfTest(func(l tensor.List, file io.ReaderAt, reply []byte) error {
+			test := c.Begin(sample.Room, fresh(file))
+			defer test.Close()
+			return test.Run(l, reply)
+		})
+		if err != nil {
+			t.Errorf("beside %d tensors: %v", len(b.List.Ops), err)
+		}
+		task.Close()
+	}
+}
+
 func TestNewTensorsShowNothingOfEarlierTasks(t *testing.T) {
 	c := card(t)
 	for round := range 3 {

@@ -37,7 +37,7 @@ func (c *Card) forget(s source) {
 	delete(c.kept, s)
 }
 
-// available returns the bytes that are free, or that hold only weights which no task uses.
+// available returns the bytes that are free, or that hold only weights which no task uses, less spareBytes.
 func (c *Card) available() uint64 {
 	bytes := c.free
 	for _, w := range c.kept {
@@ -45,7 +45,7 @@ func (c *Card) available() uint64 {
 			bytes += w.size
 		}
 	}
-	return bytes
+	return bytes - min(bytes, spareBytes)
 }
 
 // load keeps weights in their smaller form for as long as the rest of the task would not fit otherwise.
