@@ -131,6 +131,9 @@ func TestNoMoreThanOneIntervalIsLost(t *testing.T) {
 		got, err := p.runOn(t.Context(), k)
 		p.machine = m
 		executed += k.since
+		if p.resume != nil {
+			t.Fatalf("seed %d: the program still holds its checkpoint of %d bytes", seed, len(p.resume))
+		}
 		switch {
 		case errors.Is(err, errKilled):
 			if states.whole {

@@ -3,6 +3,7 @@ package sandbox
 import (
 	"context"
 	"fmt"
+	"runtime/debug"
 	"sync/atomic"
 
 	"github.com/sheafgrid/sheaf/internal/sandbox/dump"
@@ -38,6 +39,7 @@ type program struct {
 
 	unitCode func(unit []byte) []byte // asks the parent for a unit's translation; nil if it has no cache
 
+	resumed bool
 	machine machine
 	trail   trail
 	states  *dump.Writer // that hashes and saves them; nil until one is needed
@@ -68,17 +70,23 @@ func (p *program) runOn(ctx context.Context, m machine) (Outcome, error) {
 	if err := m.setGlobal(wasm.LimitExport, p.limits.Work); err != nil {
 		return Outcome{}, err
 	}
-	if len(p.resume) > 0 {
+	p.resumed = len(p.resume) > 0
+	if p.resumed {
 		if err := p.restore(); err != nil {
 			return Outcome{}, err
 		}
 	}
 	p.saver.rest(0)
 	p.begins()
-	if len(p.resume) > 0 && p.shape.steps && p.shape.tensors {
+	if p.resumed && p.shape.steps && p.shape.tensors {
 		if err := p.reload(ctx); err != nil {
 			return Outcome{}, err
 		}
+	}
+	large := len(p.resume) > garbagePerTurn
+	p.resume = nil
+	if large {
+		debug.FreeOSMemory()
 	}
 	perform := p.whole
 	if p.shape.steps {
@@ -150,7 +158,7 @@ func anewWork(info *wasm.Info) uint64 {
 
 // stepwise runs a program in steps.
 func (p *program) stepwise(ctx context.Context) (task.Exit, error) {
-	if len(p.resume) == 0 {
+	if !p.resumed {
 		for _, export := range p.shape.first {
 			if _, exit, err := p.machine.call(ctx, export); err != nil || exit != 0 || p.system.Exited() {
 				return exit, err
