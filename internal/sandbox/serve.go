@@ -204,6 +204,9 @@ func (s *session) execute(contents [][]byte, state []byte, prepare preparer) err
 	if err != nil {
 		return err
 	}
+	if shape.tensors {
+		ready.profile = nil // reload renews the machine, which must therefore have no units
+	}
 	if !s.prepared && !shape.again && !inBrowser { // an image is placed only once, and a browser would copy it
 		err = ready.split(s.Meter)
 		if err != nil {
