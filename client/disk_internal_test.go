@@ -30,8 +30,8 @@ func TestDiskIsSharedOut(t *testing.T) {
 	}
 }
 
-func TestACardsDiskHoldsAn8BModel(t *testing.T) {
-	r := plan.Rules{Disk: plan.CardDisk, Partners: plan.Partners{On: true}}
+func TestTheDiskAdvisedForACardHoldsAn8BModel(t *testing.T) {
+	r := plan.Rules{Disk: 20480 << 20, Partners: plan.Partners{On: true}}
 	if room := ImageRoom(new(r.Of(task.ClusterID{}))); room < 9e9 {
 		t.Errorf("models may have only %d bytes", room)
 	}

@@ -59,7 +59,7 @@ func TestAFlagAtTheFirstStartChangesOnlyItsSetting(t *testing.T) {
 		flagged, _ := startWith(t, t.TempDir(), c)
 		before := settings.Of(&plain)
 		for i, s := range settings.Of(&flagged) {
-			if changed := s != before[i]; changed != (s.Name == name || name == "gpu" && s.Name == "disk_mib") {
+			if changed := s != before[i]; changed != (s.Name == name) {
 				t.Errorf("with the flag for %s, %s is %q; without it, %q", name, s.Name, s.Value, before[i].Value)
 			}
 		}

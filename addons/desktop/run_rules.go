@@ -87,10 +87,7 @@ func (c *RunCommand) ApplyFlags(r *plan.Rules) {
 	}
 	r.DropWeights()
 	r.Partners.On = r.Partners.On || c.Partners
-	if c.GPU && !r.When.Card.Allowed {
-		r.When.Card.Allowed = true
-		r.Disk = cmp.Or(r.Disk, plan.CardDisk)
-	}
+	r.When.Card.Allowed = r.When.Card.Allowed || c.GPU
 	r.Cores = cmp.Or(c.Cores, r.Cores)
 	if c.Memory != nil {
 		r.Memory = uint64(*c.Memory)

@@ -117,15 +117,14 @@ func (c *setCommand) Run(a *app) error {
 		}
 	}
 	return c.changeAndShow(a, change, func(r control.Rules) {
-		cardOn := change.Sets("gpu") && settings.Values(r.Settings)["gpu"] != "no"
 		if len(change.Set) > 0 {
 			r.Settings = slices.DeleteFunc(r.Settings, func(s settings.Setting) bool {
-				return !change.Sets(s.Name) && (!cardOn || s.Name != "disk_mib")
+				return !slices.ContainsFunc(change.Set, func(c control.Setting) bool { return c.Name == s.Name })
 			})
 			r.Unfelt = "" // mentioned only when all settings are listed
 		}
 		sayRules(a, r)
-		if cardOn {
+		if gpu := settings.Values(r.Settings)["gpu"]; len(change.Set) > 0 && gpu != "" && gpu != "no" {
 			a.Say("\n%s", settings.CardTerms)
 		}
 	})

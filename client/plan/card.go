@@ -74,9 +74,6 @@ func CardRests(now time.Time, r Rules, m Machine) Reason {
 	return Reason{}
 }
 
-// CardDisk replaces DefaultDisk when the owner turns the card on. It has room for a model of 8 billion bytes.
-const CardDisk = 20 << 30
-
 // CardLanes is how many tasks use a card at once, if they fit: one can prepare its next list while the other's runs.
 const CardLanes = 2
 

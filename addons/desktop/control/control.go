@@ -121,7 +121,6 @@ func (c *Change) Apply(r plan.Rules, m *plan.Machine) (plan.Rules, error) {
 			return r, err
 		}
 	}
-	hadCard := r.When.Card.Allowed
 	for _, s := range c.Set {
 		if err := settings.Choose(&r, s.Name, s.Value); err != nil {
 			return r, err
@@ -129,9 +128,6 @@ func (c *Change) Apply(r plan.Rules, m *plan.Machine) (plan.Rules, error) {
 		if s.Name == "hours" && len(r.When.Hours) > 0 && m.Senses.Known&plan.SenseClock == 0 {
 			return r, errNoClock
 		}
-	}
-	if r.When.Card.Allowed && !hadCard && !c.Sets("disk_mib") {
-		r.Disk = cmp.Or(r.Disk, plan.CardDisk)
 	}
 	if err := c.clusters(&r); err != nil {
 		return r, err
@@ -160,11 +156,6 @@ func (c *Change) Apply(r plan.Rules, m *plan.Machine) (plan.Rules, error) {
 		}
 	}
 	return r, r.Validate()
-}
-
-// Sets reports whether the change names a setting.
-func (c *Change) Sets(name string) bool {
-	return slices.ContainsFunc(c.Set, func(s Setting) bool { return s.Name == name })
 }
 
 // edit changes the permission of one of a cluster's projects. said is the project's name as the owner typed it.

@@ -194,26 +194,14 @@ func TestWhyNobodyAnswers(t *testing.T) {
 	}
 }
 
-func TestTheGPURaisesOnlyADefaultDiskLimit(t *testing.T) {
-	for changes, want := range map[string]uint64{
-		"gpu=yes": plan.CardDisk, "gpu=no": plan.DefaultDisk, "disk_mib=2048; gpu=yes": 2 << 30,
-		"disk_mib=10240 gpu=yes": plan.DefaultDisk, "gpu=yes; disk_mib=10240; gpu=always": plan.DefaultDisk,
-	} {
-		var r plan.Rules
-		for words := range strings.SplitSeq(changes, ";") {
-			var c Change
-			for word := range strings.FieldsSeq(words) {
-				name, value, _ := strings.Cut(word, "=")
-				c.Set = append(c.Set, Setting{Name: name, Value: value})
-			}
-			changed, err := c.Apply(r, &plan.Machine{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			r = changed
+func TestTheGPULeavesTheDiskLimitAlone(t *testing.T) {
+	var r plan.Rules
+	for _, s := range []Setting{{Name: "disk_mib", Value: "10240"}, {Name: "gpu", Value: "yes"}} {
+		c := Change{Set: []Setting{s}}
+		changed, err := c.Apply(r, &plan.Machine{})
+		if err != nil || changed.Room() != 10240<<20 {
+			t.Fatalf("after %+v: %d bytes, %v", s, changed.Room(), err)
 		}
-		if r.Room() != want {
-			t.Errorf("%s: %d bytes, want %d", changes, r.Room(), want)
-		}
+		r = changed
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // CardTerms is what an owner agrees to by turning the GPU on.
 const CardTerms = "Models of several GB are downloaded and kept, and tasks may fill nine tenths of the GPU's memory. " +
-	"Turning the GPU on doubles the default disk limit, to 20 GiB."
+	"Large models need a disk limit of 20 GiB (disk_mib=20480)."
 
 // DescribeWhen says when a machine computes. It returns "" if there is nothing to mention.
 func DescribeWhen(c *plan.Conditions) string {
