@@ -73,33 +73,30 @@ func (c *card) away() bool {
 	return c.offer == 0 && c.Err == nil && c.Rests.Code != plan.CodeNotAllowed
 }
 
+func (c *card) holds(m protocol.Model) bool { return m.OnCard(protocol.Hardware{CardMemory: c.offer}) }
+
 // refuse keeps tasks like one that was handed back away for a while, unless the card was only resting.
-func (c *card) refuse(now time.Time, t *task.Task) {
-	if modelSize(t) <= c.offer {
-		c.tooLarge = modelSize(t)
+func (c *card) refuse(now time.Time, m protocol.Model) {
+	if c.holds(m) {
+		c.tooLarge = m.Card
 		c.until = now.Add(fullCardRest)
 	}
 }
 
-// modelSize returns the least that a task is taken to need of a card, which is never 0.
-func modelSize(t *task.Task) uint64 {
-	var size uint64
-	for _, in := range t.Inputs {
-		size += uint64(in.Length)
-	}
-	size -= size / 8 // not all of it is weights
-	return max(min(size, t.Limits.Tensors), 1)
-}
-
 // lanes returns plan.Attempt.Lanes for an attempt that would start now.
 func (c *card) lanes(h *held) int {
-	switch t := &h.attempt.Task; {
-	case t.Limits.Tensors == 0 || t.Setup.OrZero().Archive != "" || h.cardFull || modelSize(t) > c.offer:
+	switch m := h.attempt.Model(); {
+	case h.cardFull || !c.holds(m):
 		return 0
-	case t.Limits.Tensors <= c.Memory/plan.CardLanes:
+	case m.Tensors <= c.Memory/plan.CardLanes:
 		return 1
 	}
 	return plan.CardLanes
+}
+
+func (h *held) slowOnCPU() bool {
+	m := h.attempt.Model()
+	return m.Work > 0 && m.TooSlow(protocol.Hardware{MatrixSpeed: matrixSpeed()})
 }
 
 // placeTasks puts every task on the card that can use it. A task changes places by going back to its checkpoint.
@@ -110,7 +107,7 @@ func (r *run) placeTasks(ctx context.Context, now time.Time, rules plan.Rules) e
 		switch {
 		case lanes > 0 && (fresh || !h.cardAt.IsZero()):
 			h.cardAt = now
-		case fresh && r.card.away() && t.Limits.Tensors > 0 && t.Memory() > rules.Memory:
+		case fresh && r.card.away() && t.Limits.Tensors > 0 && (t.Memory() > rules.Memory || h.slowOnCPU()):
 			h.cardAt = now // it came for the card, perhaps before a restart
 		}
 		if h.stage != plan.StageRunning && h.stage != plan.StageHeld {
@@ -130,6 +127,7 @@ func (r *run) placeTasks(ctx context.Context, now time.Time, rules plan.Rules) e
 // describe adds to an attempt what follows from its place.
 func (c *card) describe(h *held, a *plan.Attempt) {
 	a.Lanes = h.lanes
+	a.Slow = h.lanes == 0 && h.slowOnCPU()
 	if h.lanes > 0 && !c.Shared {
 		a.Memory -= min(h.attempt.Task.Limits.Tensors, task.MaxTensors)
 	}
@@ -153,6 +151,7 @@ func (r *run) offerCard(x *protocol.Exchange) {
 		return
 	}
 	x.CardMemory = r.card.offer
+	x.CardShared = r.card.Shared
 	x.CardSpeed = uint32(min(math.Ceil(r.card.Speed), math.MaxUint32))
 	free := 2 * plan.CardLanes
 	for _, h := range r.queue {

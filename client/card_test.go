@@ -64,14 +64,15 @@ func (w *world) withCard() *pc {
 	return p
 }
 
-// model queues a task with tensors and a small input.
+// model queues a task with tensors and a small input. As in real jobs, its limit on work is far above its forecast.
 func (w *world) model(tensors, work uint64, args ...string) task.AttemptID {
 	weights := w.c.blob([]byte("weights"))
 	return w.c.task(w.program, func(a *protocol.Attempt) {
 		a.Task.Meter = task.MeterTensors
 		a.Task.Inputs = []task.InputRange{{Path: "model", Blob: weights, Digest: weights, Length: 7}}
 		a.Task.Limits.Tensors = tensors
-		a.Task.Limits.Work = work
+		a.Task.Limits.Work = 10 * muchWork
+		a.Forecast = task.Forecast{Work: work, Packed: tensors / 4}
 		a.Task.Limits.Wall = 1_800_000
 		sign(a)
 	}, args...)
@@ -92,8 +93,8 @@ func (w *world) wantPlaces(want ...sandbox.Place) {
 	}
 }
 
-// A core does the first in a moment, and needs most of a day for the second.
-const littleWork, muchWork = 1e9, 3e14
+// A core does the first in a moment, and needs days for the second.
+const littleWork, muchWork = 1e9, 3e15
 
 func TestACardRunsWhatExceedsTheMemoryOffer(t *testing.T) {
 	story(t, func(w *world) {
@@ -152,6 +153,21 @@ func TestATaskFollowsTheCard(t *testing.T) {
 	}
 }
 
+func TestAModelThatCoordinatorsMeantForTheCPUStaysThere(t *testing.T) {
+	story(t, func(w *world) {
+		p := w.withCard()
+		p.status.Memory = 100 << 20
+		p.status.Shared = true
+		id := w.model(512<<20, littleWork, "say", "10s", "answers")
+		w.start()
+		w.untilReported(id)
+		w.wantPlaces(sandbox.OnCPU)
+		if x := w.lastExchange(); x.CardMemory != 100<<20 || !x.CardShared {
+			t.Errorf("the offer is %+v", x)
+		}
+	})
+}
+
 func TestARestartedClientWaitsForItsCard(t *testing.T) {
 	story(t, func(w *world) {
 		p, id := w.withCard(), w.model(12<<30, muchWork, "say", "3m", "answers")
@@ -203,7 +219,7 @@ func TestWhatACardCannotRunIsNotFetchedAgain(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				p.do(func() { c.change(&p.status) })
 				time.Sleep(30 * time.Second)
-				if x := w.lastExchange(); x.CardMemory >= uint64(len("weights")) || !slices.Contains(w.c.lostAttempts(), id) {
+				if x := w.lastExchange(); x.CardMemory >= 9<<30 || !slices.Contains(w.c.lostAttempts(), id) {
 					t.Errorf("the card offers %d bytes; dropped: %v", x.CardMemory, w.c.lostAttempts())
 				}
 				w.wantPlaces(sandbox.OnCard)
@@ -232,7 +248,7 @@ func TestAModelIsDownloadedBeforeItTakesTheCard(t *testing.T) {
 		w.c.task(w.program, func(a *protocol.Attempt) {
 			a.Task.Meter = task.MeterTensors
 			a.Task.Inputs = []task.InputRange{in}
-			a.Task.Limits.Tensors = 12 << 30
+			a.Task.Limits.Tensors = 10 << 30
 			sign(a)
 		}, "say", "10s")
 		w.start()

@@ -130,7 +130,7 @@ func (r *run) step(ctx context.Context) (done bool, err error) {
 			r.learned.declined.Due = machine.Shared.Due
 		}
 		if action.Kind == plan.Forget && action.Reason.Code == plan.CodeCard {
-			r.card.refuse(now, &r.index[action.Attempt].attempt.Task)
+			r.card.refuse(now, r.index[action.Attempt].attempt.Model())
 		}
 		if err := r.act(ctx, rules, action); err != nil {
 			return false, err

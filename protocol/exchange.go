@@ -103,7 +103,8 @@ type Exchange struct {
 	// are 0 unless the card has passed its self-test and may be used now.
 	CardMemory uint64 `msgpack:"C,omitempty"`
 	CardSpeed  uint32 `msgpack:"D,omitempty"`
-	// CardWant, unless it is nil, is how many of Want may have tensors. More would only wait for the card.
+	CardShared bool   `msgpack:"M,omitempty"` // the card's memory is the machine's own
+	// CardWant, unless it is nil, is how many of Want may fit on the card. More would only wait for it.
 	CardWant *uint16 `msgpack:"U,omitempty"`
 	// Widest is the most cores that one of the wanted attempts may use; 0: it runs no task with a task.Workspace.
 	Widest uint16 `msgpack:"W,omitempty"`
@@ -277,6 +278,7 @@ type Attempt struct {
 	Sum            task.Digest    `msgpack:"s"`
 	DeadlineMillis uint64         `msgpack:"d"` // from the reply's arrival
 	Version        Signed         `msgpack:"v"`
+	Forecast       task.Forecast  `msgpack:"E,omitempty"`
 	Private        bool           `msgpack:"P,omitempty"` // its files come only from coordinators, on a signed request
 	PublicFiles    []task.Digest  `msgpack:"-"`           // except for these; a client that restarts can do without the list
 	HubFiles       []task.HubFile `msgpack:"-"`           // not validated; a client that restarts can do without them too

@@ -9,7 +9,7 @@ import (
 // Model is what tasks with tensors need. It is zero for other tasks.
 type Model struct {
 	Tensors uint64 // the part of Needs.Memory that a card can take over
-	Card    uint64 // the bytes that a card needs for it, which are at least half as many
+	Card    uint64 // the bytes that a card needs for it, at least half as many; 0: no card will do
 	Work    uint64 // expected of each task; 0 if unknown
 	Millis  uint64 // that a task may take
 
@@ -18,12 +18,24 @@ type Model struct {
 
 // ModelOf returns the Model of a level of a job.
 func ModelOf(spec *task.JobSpec, level uint8) Model {
-	l := spec.LimitsOf(level)
-	if level > 0 || l.Tensors == 0 {
+	if level > 0 {
 		return Model{}
 	}
-	card := l.Tensors - min(spec.Forecast.Packed, l.Tensors/2)
-	return Model{Tensors: l.Tensors, Card: card, Work: min(spec.Forecast.Work, l.Work), Millis: uint64(min(l.Wall, l.Deadline))}
+	return modelOf(spec.Limits, spec.Forecast, spec.Setup)
+}
+
+// Model returns the Model by which the attempt's host was chosen.
+func (a *Attempt) Model() Model { return modelOf(a.Task.Limits, a.Forecast, a.Task.Setup) }
+
+func modelOf(l task.Limits, f task.Forecast, setup *task.Setup) Model {
+	if l.Tensors == 0 {
+		return Model{}
+	}
+	m := Model{Tensors: l.Tensors, Work: min(f.Work, l.Work), Millis: uint64(min(l.Wall, l.Deadline))}
+	if setup.OrZero().Archive == "" { // a card cannot read its files
+		m.Card = l.Tensors - min(f.Packed, l.Tensors/2)
+	}
+	return m
 }
 
 func (m *Model) parameters() map[string]*uint64 {
@@ -34,6 +46,7 @@ func (m *Model) parameters() map[string]*uint64 {
 type Hardware struct {
 	MatrixSpeed, CardSpeed uint32
 	CardMemory             uint64
+	CardShared             bool
 }
 
 const (
@@ -50,7 +63,7 @@ func (m *Model) OnCard(h Hardware) bool { return m.Card > 0 && m.Card <= h.CardM
 
 // Beside returns how much of a task's memory a machine must offer beside its card.
 func (m *Model) Beside(h Hardware, memory uint64) uint64 {
-	if m.OnCard(h) {
+	if m.OnCard(h) && !h.CardShared {
 		return memory - min(memory, m.Tensors)
 	}
 	return memory

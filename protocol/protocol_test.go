@@ -101,7 +101,7 @@ func TestReplyArrives(t *testing.T) {
 			Acks: []protocol.Ack{protocol.AckAccepted, protocol.AckGone}, Reason: task.ReasonNoJobs, NextMillis: 5000, Time: 1,
 			Attempts: []protocol.Attempt{
 				{ID: 1, Task: task.Task{Args: []string{"x"}}, Version: protocol.Signed{Project: "p", Signature: []byte{1}}},
-				{ID: 2, Task: task.Task{Job: task.JobID{2}}, Private: true, PublicFiles: []task.Digest{{3}}, HubFiles: []task.HubFile{{Blob: task.Digest{3}, File: "f"}}},
+				{ID: 2, Task: task.Task{Job: task.JobID{2}}, Forecast: task.Forecast{Work: 4, Packed: 5}, Private: true, PublicFiles: []task.Digest{{3}}, HubFiles: []task.HubFile{{Blob: task.Digest{3}, File: "f"}}},
 			},
 			Members: []protocol.Member{{Node: "a", URL: "http://127.0.0.1:1"}}, Leader: "a",
 		}},

@@ -79,6 +79,7 @@ type levelBytes struct {
 	Private     bool           `msgpack:"P,omitempty"`
 	PublicFiles []task.Digest  `msgpack:"F,omitempty"`
 	HubFiles    []task.HubFile `msgpack:"H,omitempty"`
+	Forecast    task.Forecast  `msgpack:"E,omitempty"`
 }
 
 func (l *levelBytes) holds(a *Attempt) bool {
@@ -133,7 +134,7 @@ func (b *exchangeBytes) level(a *Attempt) uint16 {
 	t := &a.Task
 	b.Levels = append(b.Levels, levelBytes{
 		Job: t.Job, Level: t.Level, Program: t.Program, Meter: t.Meter, Limits: t.Limits, Signed: a.Version, Stdin: t.Stdin,
-		Private: a.Private, PublicFiles: a.PublicFiles, HubFiles: a.HubFiles,
+		Private: a.Private, PublicFiles: a.PublicFiles, HubFiles: a.HubFiles, Forecast: a.Forecast,
 	})
 	return uint16(len(b.Levels) - 1)
 }
@@ -171,7 +172,8 @@ func (b *exchangeBytes) reply() (*ExchangeReply, error) {
 		}
 		l := &b.Levels[a.Level]
 		x.Attempts = append(x.Attempts, Attempt{
-			ID: a.ID, Sum: a.Sum, DeadlineMillis: a.DeadlineMillis, Version: l.Signed, Private: l.Private, PublicFiles: l.PublicFiles, HubFiles: l.HubFiles,
+			ID: a.ID, Sum: a.Sum, DeadlineMillis: a.DeadlineMillis, Version: l.Signed,
+			Private: l.Private, PublicFiles: l.PublicFiles, HubFiles: l.HubFiles, Forecast: l.Forecast,
 			Task: task.Task{
 				Job: l.Job, Level: l.Level, Index: a.Index, Program: l.Program, Meter: l.Meter,
 				Args: a.Args, Inputs: a.Inputs, Limits: l.Limits, Seed: a.Seed, Stdin: l.Stdin, Setup: a.Setup,

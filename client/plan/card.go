@@ -87,11 +87,6 @@ func (a *Attempt) rank() time.Time {
 	return a.Deadline
 }
 
-// slowOnCPU reports whether a core may be unable to do a task in time. It does about four units of work a nanosecond.
-func (a *Attempt) slowOnCPU() bool {
-	return a.Lanes == 0 && time.Duration(a.Progress.Limit/4) > min(a.Progress.Wall, a.Term/2)
-}
-
 // queueForCard sets aside the tasks for which the card has no room yet, so that others get the cores.
 func (p *planner) queueForCard() {
 	free := CardLanes

@@ -61,6 +61,7 @@ type Attempt struct {
 	TooLarge  bool      // its files do not fit within the disk limit, even alone
 	Saved     bool      // a state is on the disk, from which it goes on if it is stopped
 	Lanes     int       // of CardLanes that it uses; 0: it runs on the CPU
+	Slow      bool      // it is on the CPU, which would take too long
 	CardUntil time.Time // if it came for the card: how long it may wait for that, in case the CPU cannot take over
 	Progress  Progress
 }

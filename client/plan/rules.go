@@ -326,7 +326,7 @@ func (r *Rules) tooSmall(a *Attempt, m *Machine) Reason {
 	switch {
 	case a.TooLarge:
 		return because(CodeDisk, "The task needs more disk space than this machine offers (%s).", quantity.BytesText(r.Room()))
-	case !a.CardUntil.IsZero() && (a.Memory > m.Offers(r) || a.slowOnCPU()):
+	case !a.CardUntil.IsZero() && (a.Memory > m.Offers(r) || a.Slow):
 		return because(CodeCard, "The task cannot use the GPU now, and would need too much memory or time without it.")
 	case a.Cores > max(min(r.Cores, m.Cores), 1) && r.Cores > 0:
 		return because(CodeCores, "The task needs %d cores, but this machine offers %d.", a.Cores, min(r.Cores, m.Cores))

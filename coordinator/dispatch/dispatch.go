@@ -302,6 +302,7 @@ func (d *Dispatcher) begin(c *contact) (repeated bool, answer state.Answer, err 
 		}
 		c.host.Machine = s.Cluster().Voter(h.Account, c.exchange.Facts.Machine).Machine
 		c.host.CardWant = c.exchange.CardWant
+		c.host.CardShared = c.exchange.CardShared
 		c.lost(s, id)
 		for i := range c.returned {
 			c.returned[i].find(s, id, &c.exchange.Reports[i])

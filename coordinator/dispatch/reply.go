@@ -94,16 +94,16 @@ func (c *contact) attempts(s *state.State, ids []task.AttemptID, r *protocol.Exc
 		}
 		st := s.Stage(a.Stage)
 		j, spec := s.Job(st.Job)
-		program := j.Map
+		program, forecast := j.Map, spec.Forecast
 		if st.Level > 0 {
-			program = j.Reduce
+			program, forecast = j.Reduce, task.Forecast{}
 		}
 		v, app := s.ProgramVersion(program)
 		p := s.Project(app.Project)
 		c.tasks = append(c.tasks, assignedAt(s, a.Stage, uint64(a.Index)))
 		r.Attempts = append(r.Attempts, protocol.Attempt{
 			ID: id, DeadlineMillis: uint64(max(0, a.Deadline-r.Time)), Private: spec.Private != nil, PublicFiles: spec.PublicFiles, HubFiles: spec.HubFiles,
-			Version: protocol.Signed{Project: p.Name, App: app.Name, Publisher: s.Account(p.Owner).Key, Signature: v.Signature},
+			Version: protocol.Signed{Project: p.Name, App: app.Name, Publisher: s.Account(p.Owner).Key, Signature: v.Signature}, Forecast: forecast,
 		})
 	}
 }

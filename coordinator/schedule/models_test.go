@@ -45,6 +45,8 @@ func (c *crowd) asks(h Host, later task.Millis) (task.StageID, task.Reason) {
 func TestWhoGetsAModelsTasks(t *testing.T) {
 	tinyCard := smallCard
 	tinyCard.CardMemory = 5e9
+	sharedCard := smallCard
+	sharedCard.CardShared = true
 	inAllocation := func(h Host) Host {
 		h.Limit = &TimeLimit{Left: 3_600_000, Cores: 1, Measured: func(task.StageID) task.Millis { return 0 }, Skipped: func(task.StageID, task.Millis) {}}
 		return h
@@ -56,6 +58,7 @@ func TestWhoGetsAModelsTasks(t *testing.T) {
 		"a card beside little memory":   {machine(1, 1<<30, smallCard), task.ReasonNone},
 		"no memory for the program":     {machine(1, 256<<20, smallCard), task.ReasonMemory},
 		"a card that is too small":      {machine(1, 1<<30, tinyCard), task.ReasonMemory},
+		"a card without its own memory": {machine(1, 8<<30, sharedCard), task.ReasonMemory},
 		"a CPU with a byte each weight": {machine(1, 12e9, usualCore), task.ReasonNone},
 		"a CPU with the card's memory":  {machine(1, 8<<30, usualCore), task.ReasonMemory},
 		"a slow CPU":                    {machine(1, 12e9, protocol.Hardware{MatrixSpeed: 30}), task.ReasonTime},
@@ -120,5 +123,19 @@ func TestHoldingAModelStarvesNoOtherJob(t *testing.T) {
 	}
 	if others < 160 || others > 240 {
 		t.Errorf("the second job had %d of 400 tasks, want about half", others)
+	}
+}
+
+func TestABusyCardKeepsNoTaskFromTheCores(t *testing.T) {
+	tinyCard := smallCard
+	tinyCard.CardMemory = 5e9
+	for hardware, want := range map[protocol.Hardware]task.Reason{smallCard: task.ReasonHostFull, tinyCard: task.ReasonNone} {
+		c, h := quiet(), machine(1, 12e9, hardware)
+		h.CardWant = new(uint16(0))
+		c.runModel(1, 1)
+		c.asks(h, 1000)
+		if _, why := c.asks(h, 3*headStart); why != want {
+			t.Errorf("with a card of %d bytes, the reason is %q, want %q", hardware.CardMemory, why, want)
+		}
 	}
 }

@@ -181,17 +181,19 @@ func TestTensorsNeedRoomForTheModel(t *testing.T) {
 	}
 }
 
-func TestACardLimitsOnlyTasksWithTensors(t *testing.T) {
+func TestACardLimitsOnlyTasksThatFitOnIt(t *testing.T) {
 	for _, test := range []struct {
-		meter    uint16
+		card     uint64
 		cardWant *uint16
 		picks    int
-	}{{task.MeterTensors, nil, 3}, {task.MeterTensors, new(uint16(0)), 0}, {task.MeterTensors, new(uint16(2)), 2}, {1, new(uint16(0)), 3}} {
+	}{{1, nil, 3}, {1, new(uint16(0)), 0}, {1, new(uint16(2)), 2}, {0, new(uint16(0)), 3}} {
 		c, j, host := natives(1)
-		j.Meter = test.meter
+		j.Meter = task.MeterTensors
+		j.Model.Card = test.card
 		h := host(1, "amd64-v3")
 		h.Meter = task.ImageSupport
 		h.TensorRoom = 1
+		h.CardMemory = 1
 		h.CardWant = test.cardWant
 		if picks, why := For(c, NewOverlay(), h, 3, c.rnd.Uint64N); len(picks) != test.picks {
 			t.Errorf("%+v: got %v because %q", test, picks, why)

@@ -105,20 +105,20 @@ func begin(v View, o *Overlay, h Host, rnd func(n uint64) uint64) *contact {
 
 // contact is one host asking.
 type contact struct {
-	view        View
-	overlay     *Overlay
-	host        Host
-	memory      uint64   // bytes that a task may need
-	areas       []*area  // of jobs that may run where it is
-	allowed     []*group // by name, with running jobs; of WebAssembly none where all is allowed
-	rnd         func(n uint64) uint64
-	moreCores   int    // that the picked tasks use beyond one each
-	withTensors uint16 // picks that count against Host.CardWant
-	wasted      int    // tasks looked at in vain
-	abroad      bool   // hosts of other countries are there, too
-	passed      int    // jobs that were left for cleaner power
-	keptFree    bool   // the host is kept for a class without work, and takes nothing long
-	freesCore   bool   // a task of unknown length waits for one of the host's cores (pickInTime)
+	view      View
+	overlay   *Overlay
+	host      Host
+	memory    uint64   // bytes that a task may need
+	areas     []*area  // of jobs that may run where it is
+	allowed   []*group // by name, with running jobs; of WebAssembly none where all is allowed
+	rnd       func(n uint64) uint64
+	moreCores int    // that the picked tasks use beyond one each
+	forCard   uint16 // picks that count against Host.CardWant
+	wasted    int    // tasks looked at in vain
+	abroad    bool   // hosts of other countries are there, too
+	passed    int    // jobs that were left for cleaner power
+	keptFree  bool   // the host is kept for a class without work, and takes nothing long
+	freesCore bool   // a task of unknown length waits for one of the host's cores (pickInTime)
 	// What it left to others is there for it again (helpers.go).
 	returned bool
 	suits    func(*job) bool // see only
@@ -246,7 +246,7 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 			why = task.ReasonRegion // it stands among those for all, as its project has too many kinds
 		case c.unable(j) != task.ReasonNone:
 			why = c.unable(j) // likewise
-		case task.UsesTensors(j.Meter) && c.host.CardWant != nil && c.withTensors >= *c.host.CardWant:
+		case j.Model.OnCard(c.host.Hardware) && c.host.CardWant != nil && c.forCard >= *c.host.CardWant:
 			why = task.ReasonHostFull
 		case slices.Contains(c.host.Unfit, j.Stage):
 			why = task.ReasonBrowser
@@ -283,8 +283,8 @@ func (c *contact) take(picks []Pick, n int) []Pick {
 		j.project.helpers.add(c.host.Account)
 		j.fastest.meet(&c.host, j.Model.Speed(c.host.Hardware), stillHelps)
 		j.visit.room--
-		if task.UsesTensors(j.Meter) {
-			c.withTensors++
+		if j.Model.OnCard(c.host.Hardware) {
+			c.forCard++
 		}
 		if !c.host.RunsApps() {
 			c.moreCores += max(j.Cores-1, 0)

@@ -12,7 +12,7 @@ import (
 	"github.com/sheafgrid/sheaf/task"
 )
 
-// submitModel submits four tasks, which each need 4 GiB of tensors, and may stay out for two days.
+// submitModel submits four tasks, which each need 4 GiB of tensors, or 3 on a card, and may stay out for two days.
 func submitModel(t *testing.T, c *coordinatortest.Cluster, work uint64) task.JobID {
 	t.Helper()
 	module, err := os.ReadFile("../../internal/sandbox/testdata/tensors.wasm")
@@ -22,7 +22,7 @@ func submitModel(t *testing.T, c *coordinatortest.Cluster, work uint64) task.Job
 	s := spec(t, 4, 1)
 	s.Program = task.Sum(module)
 	s.Meter = task.MeterTensors
-	s.Forecast.Work = work
+	s.Forecast = task.Forecast{Work: work, Packed: 1 << 30}
 	s.Limits = task.Limits{Work: 1e14, Memory: 64 << 20, Output: 1 << 20, Tensors: 4 << 30, Wall: 24 * 3_600_000, Deadline: 48 * 3_600_000}
 	return c.NewPublisher(1, module).Submit(s)
 }
