@@ -81,6 +81,8 @@ type JobFile struct {
 
 	// Fits may refuse a language model for its size. It gets a lower bound before the model is read, and then the job.
 	Fits func(*task.JobSpec) error
+	// Tried says that tasks will be tried on this machine, so that those of a model must not be sized for a card.
+	Tried bool
 
 	Requirements software.Requirements
 	Environments software.EnvironmentTools // for building an environment; the caller sets it

@@ -44,6 +44,9 @@ func TryEach(a *app, f cli.ServerFlags, job *tables.JobFlags, tasks int, try fun
 	if err != nil {
 		return err
 	}
+	for _, step := range chain.Steps {
+		step.Tried = true
+	}
 	plan, err := f.PlanHere(a, chain, func(string) (task.JobID, error) { return task.JobID{1}, nil }) // any ID will do, as no results are read
 	if err != nil {
 		return err
