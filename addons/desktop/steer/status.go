@@ -115,7 +115,9 @@ func (c *Client) addCluster(out *control.Status, m member, rules *plan.Rules) co
 	}
 	if rules.When.Card.Allowed && m.runs && !s.Rules.Left {
 		out.Card = describeCard(s.Card, time.Now())
-		out.Card.Text += " " + client.RoomText(&s.Rules)
+		if strings.HasSuffix(out.Card.Text, ".") { // and not a command
+			out.Card.Text += " " + client.RoomText(&s.Rules)
+		}
 	}
 	if t := c.latest.Load(); t != nil && m.has(t.Project) {
 		out.Latest = new(taskOf(&client.TaskStatus{Subject: *t}, "", s.Members))
