@@ -81,11 +81,7 @@ func (c cost) size(items uint64, limits task.Limits) uint64 {
 // zero if the first trial cannot run. WebAssembly's work is counted in instructions, so all machines arrive at the same cost.
 func (pl *planner) measure(ctx context.Context, p *Plan, items, most uint64, sample sampler) (cost, error) {
 	if pl.needs != nil { // a trial could take an hour
-		c := pl.needs.cost()
-		if pl.Tried {
-			c.batch, c.enough = 0, 0
-		}
-		return c, nil
+		return pl.modelCost(), nil
 	}
 	pl.tell("Measuring the program on samples of " + pl.whole.name)
 	one, err := pl.trySample(ctx, p, sample, 1)

@@ -92,6 +92,15 @@ func (n *modelNeeds) cost() cost {
 	return c
 }
 
+// modelCost keeps tasks small if this machine must run whole ones, in a trial or in the sample.
+func (pl *planner) modelCost() cost {
+	c := pl.needs.cost()
+	if pl.Tried || pl.Reduce != nil || pl.Proof != nil || pl.Compare != nil {
+		c.batch, c.enough = 0, 0
+	}
+	return c
+}
+
 // forecast describes a task with so many requests. On a CPU, each weight takes a byte.
 func (n *modelNeeds) forecast(requests uint64) task.Forecast {
 	work := n.start + float64(requests)*n.cost().item

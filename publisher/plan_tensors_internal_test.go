@@ -37,3 +37,14 @@ func TestAModelsTasksSuitCardsAndStillSpread(t *testing.T) {
 		}
 	}
 }
+
+func TestTasksThatThisMachineMustRunStaySmall(t *testing.T) {
+	needs := modelNeeds{TokenWork: 5e8, Requests: 1, Tokens: 384, start: 62e9}
+	limits := task.Limits{Work: task.MaxWork, Wall: task.MaxDeadline / 2, Output: mostOutput}
+	for _, file := range []JobFile{{Tried: true}, {Reduce: &ReduceFile{}}, {Proof: &ProofFile{}}, {Compare: &CompareFile{}}} {
+		pl := &planner{JobFile: file, needs: &needs}
+		if size := pl.modelCost().size(1_000_000, limits); size > 10 {
+			t.Errorf("%+v: a task has %d requests", file, size)
+		}
+	}
+}

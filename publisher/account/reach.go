@@ -117,7 +117,7 @@ func (r *Reach) TooSmall() error {
 	if r == nil || r.Unable.Memory+r.Unable.Disk == 0 || r.Unable.Memory+r.Unable.Disk+r.Unable.Client < r.Machines {
 		return nil
 	}
-	return fmt.Errorf("the model fits none of the cluster's recently seen machines:\n%s\nUse a smaller model, or add --yes to wait for larger machines", strings.Join(r.obstacles(), "\n"))
+	return fmt.Errorf("the model fits none of the cluster's recently seen machines:\n%s\nUse a smaller model, or add --yes to wait for larger machines, or for graphics cards that are resting now", strings.Join(r.obstacles(), "\n"))
 }
 
 // forecast returns a line that says how long a model's tasks take, if that is known.
