@@ -19,8 +19,8 @@ from test_architectures import gguf, seeded
 
 SHEAF = os.environ["SHEAF"]
 PATIENCE = 1800 if "MODEL" in os.environ else 300  # seconds for each step
-ANY_TIME = "on_battery=yes metered=yes cores_in_use=any celsius=any".split()
-CARD = "gpu=always gpu_in_use=yes gpu_on_battery=yes gpu_celsius=any".split()
+ANY_TIME = ["on_battery=yes", "metered=yes", "cores_in_use=any", "celsius=any"]
+CARD = ["gpu=always", "gpu_in_use=yes", "gpu_on_battery=yes", "gpu_celsius=any"]
 
 
 def free_addresses():
