@@ -1,8 +1,12 @@
 package publisher
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sheafgrid/sheaf/internal/text/yamlfile"
 	"github.com/sheafgrid/sheaf/publisher/software"
@@ -39,7 +43,31 @@ func (f *JobFile) job() *software.Job {
 func (pl *planner) job() *software.Job {
 	j := pl.JobFile.job()
 	j.Environment, j.Memo = pl.environment, pl.memo
+	if pl.try != nil {
+		j.RunHere = pl.runHere
+	}
 	return j
+}
+
+func (pl *planner) runHere(ctx context.Context, jobFile string, inputs []InputFile) ([]byte, error) {
+	f := &JobFile{Path: "tool", Dir: pl.Dir, Python: pl.Python, Environments: pl.Environments}
+	if _, err := f.unless(f.parse([]byte(jobFile))); err != nil {
+		return nil, err
+	}
+	f.Inputs = inputs
+	p, err := f.planner(pl.memo, PlanOptions{}).plan(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p.WantsContents = true
+	t, err := pl.try(ctx, p)
+	switch {
+	case err != nil:
+		return nil, err
+	case t.Lost || len(t.Contents) != 1:
+		return nil, errors.New(cmp.Or(strings.TrimSpace(t.Diagnostic), "it ran out of memory or time"))
+	}
+	return t.Contents[0], nil
 }
 
 // Has implements software.Reporter.

@@ -51,8 +51,7 @@ type Version struct {
 	Meter   uint16
 }
 
-// maxTaskInputs bounds the inputs of a task together, in bytes: volunteers' sandboxes hold them in memory.
-const maxTaskInputs = int64(2) << 30
+const maxTaskInputs = software.MaxInputBytes
 
 // Plan reads the files that the job names. Programs are stripped, and checked as volunteers check them; large files are
 // read once and never kept. Its errors about the files are *JobFileError and name the path that was looked for.

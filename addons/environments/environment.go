@@ -67,6 +67,16 @@ func Build(ctx context.Context, spec *requirements.Spec, r software.Requirements
 	return &Environment{Image: img, Lock: resolved.Lock, Notes: slices.Concat(resolved.Notes, img.Notes)}, nil
 }
 
+// Download returns the path of an archive in the user's cache, which it fetches and verifies if necessary.
+func Download(ctx context.Context, url, sha256 string) (string, error) {
+	settings, err := index.Load(ctx)
+	if err != nil {
+		return "", err
+	}
+	box := &tools.Box{Dir: userdir.Work("environments"), Settings: settings}
+	return box.Download(ctx, lock.Package{File: index.FileName(url), SHA256: sha256, Location: url})
+}
+
 // withArchive puts the job's own packages on Python's search path, as the WebAssembly runtime does.
 func withArchive(variables []string) []string {
 	const name, archive = "PYTHONPATH=", "/in/" + software.ArchiveName

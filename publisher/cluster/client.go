@@ -80,7 +80,7 @@ func (c *Client) Submit(ctx context.Context, job *publisher.ChainFile) (_ task.J
 	python.Fetch = c.FetchPython
 	plan, err := job.PlanWith(ctx, publisher.PlanOptions{
 		Python: python, Try: local.TryTask(c.logf), Find: c.Finder(ctx, nil), Warn: c.logf,
-		Environments: software.EnvironmentTools{Say: c.logf}, Results: func() (publisher.Source, error) { return c.Source(), nil },
+		Environments: software.EnvironmentTools{CanRun: local.CanRunEnvironments, Say: c.logf}, Results: func() (publisher.Source, error) { return c.Source(), nil },
 	})
 	if err != nil {
 		return task.JobID{}, err

@@ -28,19 +28,26 @@ func CheckMeter(ctx context.Context, runner sandbox.Runner, meter uint16) error 
 	return tryNative(ctx, runner, meter)
 }
 
-// CheckEnvironments returns an error if this machine cannot run the environments that Sheaf builds.
+// CheckEnvironments is CanRunEnvironments for a job that could go to a cluster instead.
 func CheckEnvironments(ctx context.Context) error {
-	const instead = "You can still send the job to a cluster with sheaf job submit"
+	if err := CanRunEnvironments(ctx); err != nil {
+		return fmt.Errorf("%w. You can still send the job to a cluster with sheaf job submit", err)
+	}
+	return nil
+}
+
+// CanRunEnvironments returns an error if this machine cannot run the environments that Sheaf builds.
+func CanRunEnvironments(ctx context.Context) error {
 	here := Class()
 	if !here.CanRun(task.MeterPinnedAMD64) {
-		return fmt.Errorf("a native environment needs Linux and an x86-64 CPU with AVX2, but this machine is %s on %s. %s", runtime.GOOS, cmp.Or(here.CPU, runtime.GOARCH), instead)
+		return fmt.Errorf("a native environment needs Linux and an x86-64 CPU with AVX2, but this machine is %s on %s", runtime.GOOS, cmp.Or(here.CPU, runtime.GOARCH))
 	}
 	runner, err := NewRunner(func(string, ...any) {})
 	if err != nil {
 		return err
 	}
 	if err := CheckMeter(ctx, runner, task.MeterPinnedAMD64); err != nil {
-		return fmt.Errorf("the job needs a native environment: %w. %s", err, instead)
+		return fmt.Errorf("the job needs a native environment: %w", err)
 	}
 	return nil
 }

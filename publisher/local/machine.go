@@ -76,7 +76,7 @@ func New(config Config) (_ *Machine, err error) {
 func (m *Machine) Submit(ctx context.Context, job *publisher.ChainFile) (id task.JobID, err error) {
 	plan, err := job.PlanWith(ctx, publisher.PlanOptions{
 		Python: PythonTools(m.logf), Try: TryTask(m.logf), Warn: m.logf,
-		Environments: software.EnvironmentTools{Check: CheckEnvironments, Say: m.logf},
+		Environments: software.EnvironmentTools{Check: CheckEnvironments, CanRun: CanRunEnvironments, Say: m.logf},
 	})
 	if err := cmp.Or(ctx.Err(), err); err != nil {
 		return id, err

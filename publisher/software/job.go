@@ -18,6 +18,9 @@ import (
 // CommandLine is the Job.Path of a job that has no job file.
 const CommandLine = "command line"
 
+// MaxInputBytes bounds the inputs of a task together, if volunteers' sandboxes hold them in memory.
+const MaxInputBytes = int64(2) << 30
+
 // ErrProgram is the value of publisher.ErrProgram.
 var ErrProgram = errors.New("cannot be run by volunteers")
 
@@ -55,6 +58,9 @@ type Job struct {
 
 	Environment *Environment // nil until one has been built
 	Memo        Memo         // nil unless the job is being planned
+
+	// RunHere runs another job's only task on this machine, and returns its only output. It may be nil.
+	RunHere func(ctx context.Context, jobFile string, inputs []Input) ([]byte, error)
 }
 
 // Program is one of a job's programs.
@@ -122,6 +128,7 @@ func (r Requirements) With(other Requirements) Requirements {
 // EnvironmentTools connects the building of an environment to its caller. Any field may be nil.
 type EnvironmentTools struct {
 	Check    func(context.Context) error        // is called first; an error prevents the build
+	CanRun   func(context.Context) error        // says why this machine cannot run environments
 	Progress func(step string, done, total int) // total is 0 for a step that cannot be counted
 	Say      func(format string, args ...any)   // is told where the job runs
 }

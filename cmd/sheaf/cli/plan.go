@@ -82,6 +82,7 @@ func (f ServerFlags) plan(a *terminal.Terminal, file *publisher.ChainFile, find 
 	tools, eraseBuild := EnvironmentTools(a)
 	defer eraseBuild()
 	tools.Check = check
+	tools.CanRun = local.CanRunEnvironments
 	draw, erase := a.ReadingBar()
 	defer erase()
 	return file.PlanWith(a.Context, publisher.PlanOptions{Python: f.Python(a), Environments: tools, Try: local.TryTask(a.Warn), Find: find, Results: f.Results(a, check != nil), Progress: draw, Warn: func(format string, args ...any) {
