@@ -52,9 +52,7 @@ func (s *Store) get(ctx context.Context, path string, done *int64, read func(io.
 			return fmt.Errorf("%w; try again later, or set HF_HUB_OFFLINE=1 to use what your cache has", err)
 		}
 		wait := waitAfter(response, retries)
-		if s.Progress != nil {
-			s.Progress(fmt.Sprintf("Trying the hub again in %s", wait), 0, 0)
-		}
+		s.tell(fmt.Sprintf("Trying the hub again in %s", wait), 0, 0)
 		pace.Sleep(ctx, wait) // after an interruption, the next attempt ends the loop
 	}
 }

@@ -168,3 +168,48 @@ func TestSmallHeadsComeWithTheWeights(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
+
+func TestALaterRunContinuesADownload(t *testing.T) {
+	var ranges []string
+	s := troubledHub(t, func(w http.ResponseWriter, r *http.Request) bool {
+		if strings.HasPrefix(r.URL.Path, "/api/") {
+			return false
+		}
+		ranges = append(ranges, r.Header.Get("Range"))
+		switch len(ranges) {
+		case 1:
+			w.Header().Set("Content-Length", "11")
+			fmt.Fprint(w, "m-Q8")
+		case 2:
+			w.WriteHeader(http.StatusForbidden)
+		}
+		return len(ranges) <= 2
+	})
+	wantGGUF(t, s, "lab/tiny", "no access")
+	wantGGUF(t, s, "lab/tiny", "weights: m-Q8_0.gguf")
+	if got := strings.Join(ranges, ","); got != ",bytes=4-,bytes=4-" {
+		t.Errorf("the ranges were %q", got)
+	}
+}
+
+func TestOthersFindADownloadInTheCache(t *testing.T) {
+	s := troubledHub(t, func(http.ResponseWriter, *http.Request) bool { return false })
+	wantGGUF(t, s, "lab/tiny", "weights: m-Q8_0.gguf")
+	wantGGUF(t, &Store{Offline: true, Cache: s.Cache, Work: t.TempDir()}, "lab/tiny", "weights: m-Q8_0.gguf")
+}
+
+func TestAnotherCachedRevisionIsNamed(t *testing.T) {
+	s := &Store{Offline: true, Cache: t.TempDir(), Work: t.TempDir()}
+	cache(t, s, "m-Q8_0.gguf")
+	wantGGUF(t, s, "lab/tiny@v2", "write lab/tiny@"+commit)
+	wantGGUF(t, s, "lab/tiny@"+commit, "weights: m-Q8_0.gguf")
+}
+
+func TestATildeMeansTheHomeDirectory(t *testing.T) {
+	t.Setenv("HF_HOME", "~/models")
+	t.Setenv("HF_HUB_CACHE", "")
+	home, err := os.UserHomeDir()
+	if got := UserStore().Cache; err == nil && got != filepath.Join(home, "models", "hub") {
+		t.Errorf("the cache is %s", got)
+	}
+}

@@ -10,11 +10,13 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/integrity/hashing"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/task"
 )
 
 const maxListing = 16 << 20
@@ -61,32 +63,71 @@ func decodeRevision(text []byte) (revision, error) {
 	return rev, rev.check()
 }
 
-// download stores a file of a model at local. The file appears only once it is complete.
-func (s *Store) download(ctx context.Context, ref Ref, commit string, f file, local string) error {
-	if err := os.MkdirAll(filepath.Dir(local), 0o755); err != nil {
+// fetch makes sure that the cache has some files of a revision. It starts only if the disk has room for all of them.
+func (s *Store) fetch(ctx context.Context, ref Ref, rev revision, files []file) error {
+	missing := slices.DeleteFunc(slices.Clone(files), func(f file) bool {
+		info, err := os.Stat(filepath.Join(s.Cache, rev.path(ref, f)))
+		return err == nil && info.Size() == f.Size
+	})
+	if len(missing) == 0 {
+		return nil
+	}
+	parts := filepath.Join(s.Cache, ref.folder(), ".sheaf-"+task.Sum([]byte(s.Work)).String()[:8]) // each user has their own lock
+	if err := os.MkdirAll(parts, 0o755); err != nil {
 		return err
 	}
-	part, err := os.CreateTemp(filepath.Join(s.Cache, ref.folder()), ".sheaf-")
+	defer os.Remove(parts) // if it is empty
+	begun, _ := fsutil.Size(parts)
+	if free, _, err := fsutil.Space(parts); err == nil && sizeOf(missing)-begun > free {
+		return fmt.Errorf("its files have %s, but only %s is free in %s; make room, or set HF_HOME", quantity.BytesText(sizeOf(missing)), quantity.BytesText(free), s.Cache)
+	}
+	for _, f := range missing {
+		if err := s.download(ctx, ref, rev, f, parts); err != nil {
+			return fmt.Errorf("downloading %s: %w", f.Name, err)
+		}
+	}
+	return nil
+}
+
+// download adds a file to the cache once it is complete. Until then it stays in parts, where a later run continues it.
+func (s *Store) download(ctx context.Context, ref Ref, rev revision, f file, parts string) error {
+	name := rev.path(ref, f)
+	part, err := os.OpenFile(filepath.Join(parts, task.Sum([]byte(name)).String()), os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(part.Name())
-	step, done := fmt.Sprintf("Downloading %s of %s (%s)", f.Name, ref.Name, quantity.BytesText(f.Size)), int64(0)
+	defer part.Close()
+	hash := hashing.New()
+	done, err := io.Copy(hash, part)
+	step := fmt.Sprintf("Downloading %s of %s (%s)", f.Name, ref.Name, quantity.BytesText(f.Size))
 	progress := func(n int) {
-		if done += int64(n); s.Progress != nil && f.Size > 4<<20 {
-			s.Progress(step, int(done>>20), int(f.Size>>20))
+		done += int64(n)
+		if f.Size > 4<<20 {
+			s.tell(step, int(done>>20), int(f.Size>>20))
 		}
 	}
-	address := url.URL{Path: "/" + ref.Name + "/resolve/" + commit + "/" + f.Name}
-	hash := hashing.New()
-	err = s.get(ctx, address.EscapedPath(), &done, func(body io.Reader) error {
-		_, err := io.Copy(io.MultiWriter(hash, part, counter(progress)), io.LimitReader(body, f.Size+1-done))
-		return err
-	})
-	if err == nil && (hash.Size != f.Size || f.LFS.SHA256 != "" && f.LFS.SHA256 != hash.Digest().String()) {
-		err = errors.New("it does not match the size or the checksum that the hub lists; try again")
+	address := url.URL{Path: "/" + ref.Name + "/resolve/" + rev.Commit + "/" + f.Name}
+	if err == nil && (done == 0 || done < f.Size) {
+		err = s.get(ctx, address.EscapedPath(), &done, func(body io.Reader) error {
+			_, err := io.Copy(io.MultiWriter(part, hash, counter(progress)), io.LimitReader(body, f.Size+1-done))
+			if errors.As(err, new(*os.PathError)) { // the disk has failed, and not the hub
+				return refusal{err}
+			}
+			return err
+		})
 	}
-	if err := cmp.Or(err, part.Chmod(0o644), part.Sync(), part.Close()); err != nil {
+	if err != nil {
+		return err
+	}
+	if hash.Size != f.Size || f.LFS.SHA256 != "" && f.LFS.SHA256 != hash.Digest().String() {
+		return cmp.Or(part.Truncate(0), errors.New("it does not match the size or the checksum that the hub lists; try again"))
+	}
+	return finish(part, filepath.Join(s.Cache, name))
+}
+
+// finish closes a complete file, and moves it to its place.
+func finish(part *os.File, local string) error {
+	if err := cmp.Or(part.Chmod(0o644), part.Sync(), part.Close(), os.MkdirAll(filepath.Dir(local), 0o755)); err != nil {
 		return err
 	}
 	return fsutil.Rename(part.Name(), local)

@@ -12,9 +12,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/fsutil/userdir"
+	"github.com/sheafgrid/sheaf/internal/pace"
 	"github.com/sheafgrid/sheaf/internal/remote"
 	"github.com/sheafgrid/sheaf/internal/text/lazyregexp"
 	"github.com/sheafgrid/sheaf/publisher/software"
@@ -35,7 +37,7 @@ type Ref struct {
 	File           string // a pattern for the weights, or "" if Sheaf is to choose them
 }
 
-var refSyntax = lazyregexp.New(`^((?:\w[\w.-]{0,95}/)?\w[\w.-]{0,95})(?:@(\w[\w./-]{0,99}))?(?::(.+))?$`)
+var refSyntax = lazyregexp.New(`^(?:(?:https://)?(?:hf|huggingface)\.co/)?((?:\w[\w.-]{0,95}/)?\w[\w.-]{0,95})(?:@(\w[\w./-]{0,99}))?(?::(.+))?$`)
 
 // Parse reads a Ref. Its revision is main unless it says otherwise.
 func Parse(text string) (Ref, error) {
@@ -60,26 +62,49 @@ type Store struct {
 	Fits func(size int64) error // may refuse a model's files before they are downloaded; may be nil
 
 	Progress func(step string, done, total int) // may be nil
+
+	// Converting a model needs these. FetchTool returns the path of a download, and Run is software.Job.RunHere.
+	FetchTool func(ctx context.Context, url, sha256 string) (string, error)
+	Run       func(ctx context.Context, jobFile string, inputs []software.Input) ([]byte, error)
+	pieceSize int64 // the bytes that each run returns
+}
+
+func (s *Store) tell(step string, done, total int) {
+	if s.Progress != nil {
+		s.Progress(step, done, total)
+	}
 }
 
 // UserStore returns the Store that Hugging Face's libraries would use.
 func UserStore() *Store {
 	user, _ := os.UserHomeDir() // without one, the cache is in the current directory
-	home := cmp.Or(os.Getenv("HF_HOME"), filepath.Join(cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(user, ".cache")), "huggingface"))
-	token, _ := fsutil.ReadRegular(cmp.Or(os.Getenv("HF_TOKEN_PATH"), filepath.Join(home, "token")), 4<<10) // most models need none
-	cache, _ := filepath.Abs(cmp.Or(os.Getenv("HF_HUB_CACHE"), filepath.Join(home, "hub")))
+	place := func(variable string, otherwise ...string) string {
+		if rest, ok := strings.CutPrefix(os.Getenv(variable), "~/"); ok { // no shell has expanded it
+			return filepath.Join(user, rest)
+		}
+		return cmp.Or(os.Getenv(variable), filepath.Join(otherwise...))
+	}
+	home := place("HF_HOME", place("XDG_CACHE_HOME", user, ".cache"), "huggingface")
+	token, _ := fsutil.ReadRegular(place("HF_TOKEN_PATH", home, "token"), 4<<10) // most models need none
+	cache, _ := filepath.Abs(place("HF_HUB_CACHE", home, "hub"))
 	endpoint, offline := remote.UserHub()
 	return &Store{
 		Endpoint: endpoint, Offline: offline,
 		Token: strings.TrimSpace(cmp.Or(os.Getenv("HF_TOKEN"), string(token))),
-		Cache: cache, Work: userdir.Work("models"),
+		Cache: cache, Work: userdir.Work("models"), pieceSize: 512 << 20,
 	}
 }
 
 // Add fetches a model, and adds it to those of a job. hints are the strings in the job's script and arguments, which may
 // name some of the model's files.
 func (s *Store) Add(ctx context.Context, to *software.Models, ref Ref, hints []string) error {
-	rev, err := s.fetch(ctx, ref, func(all revision) ([]file, error) { return needed(all.Files, ref.File, hints) })
+	rev, err := s.open(ctx, ref, func(rev *revision) (err error) {
+		rev.Files, err = needed(rev.Files, ref.File, hints)
+		if err := cmp.Or(err, s.admit(sizeOf(rev.Files))); err != nil {
+			return err
+		}
+		return s.fetch(ctx, ref, *rev, rev.Files)
+	})
 	if err != nil {
 		return err
 	}
@@ -103,38 +128,49 @@ func (s *Store) Add(ctx context.Context, to *software.Models, ref Ref, hints []s
 	return err
 }
 
-// fetch makes sure that the cache has the chosen files of a model, and returns a revision that lists only those.
-func (s *Store) fetch(ctx context.Context, ref Ref, choose func(revision) ([]file, error)) (revision, error) {
+// open calls use with a model's revision, and returns it as use leaves it. Only one process at a time has a model open.
+func (s *Store) open(ctx context.Context, ref Ref, use func(*revision) error) (rev revision, _ error) {
+	if err := os.MkdirAll(s.Work, 0o700); err != nil {
+		return rev, err
+	}
+	lock := filepath.Join(s.Work, ref.folder()+".lock")
+	release, err := fsutil.Lock(lock)
+	for errors.Is(err, fsutil.ErrLocked) && ctx.Err() == nil {
+		s.tell("Waiting for "+fsutil.Holder(lock)+" to prepare "+ref.Name, 0, 0)
+		pace.Sleep(ctx, time.Second/4)
+		release, err = fsutil.Lock(lock)
+	}
+	if err != nil {
+		return rev, err
+	}
+	defer release()
 	memo := filepath.Join(s.Work, fmt.Sprintf("1-%s.json", task.Sum(fmt.Append(nil, s.Endpoint, " ", ref.Name, "@", ref.Revision))))
 	all, err := s.revision(ctx, ref, memo)
-	if err := cmp.Or(err, os.MkdirAll(s.Work, 0o700)); err != nil {
-		return all, err
-	}
-	rev := all
-	rev.Files, err = choose(all)
-	if err := s.admit(rev.Files...); err != nil {
+	if err != nil {
 		return rev, err
 	}
-	for _, f := range rev.Files {
-		local := filepath.Join(s.Cache, rev.path(ref, f))
-		if info, err := os.Stat(local); err != nil || info.Size() != f.Size {
-			if err := s.download(ctx, ref, rev.Commit, f, local); err != nil {
-				return rev, fmt.Errorf("downloading %s: %w", f.Name, err)
-			}
-		}
-	}
-	if err != nil || !rev.fresh {
+	rev = all
+	if err := use(&rev); err != nil || !rev.fresh {
 		return rev, err
+	}
+	// Offline, Hugging Face's libraries need this file to find the model. Sheaf does not, so the cache may be read-only.
+	pointer := filepath.Join(s.Cache, ref.folder(), "refs", ref.Revision)
+	if ref.Revision != rev.Commit && !fsutil.Exists(pointer) {
+		_ = os.MkdirAll(filepath.Dir(pointer), 0o755)
+		_ = fsutil.Save(pointer, []byte(rev.Commit), 0o644)
 	}
 	text, err := json.Marshal(all) // only now, so that a failed upgrade changes nothing
 	return rev, cmp.Or(err, fsutil.Save(memo, text, 0o600))
 }
 
-func (s *Store) admit(files ...file) error {
-	var size int64
+func sizeOf(files []file) (size int64) {
 	for _, f := range files {
 		size += f.Size
 	}
+	return size
+}
+
+func (s *Store) admit(size int64) error {
 	if s.Fits == nil || size <= 0 {
 		return nil
 	}
@@ -166,8 +202,13 @@ func (s *Store) revision(ctx context.Context, ref Ref, memo string) (rev revisio
 	if text, _ := fsutil.ReadRegular(memo, maxListing); !s.Upgrade && json.Unmarshal(text, &rev) == nil && rev.check() == nil {
 		return rev, nil
 	}
-	if cached, ok := s.cached(ref); ok && s.Offline && !s.Upgrade {
-		return cached, nil
+	if s.Offline && !s.Upgrade {
+		if cached, ok := s.cached(ref); ok {
+			return cached, nil
+		}
+		if others, _ := os.ReadDir(filepath.Join(s.Cache, ref.folder(), "snapshots")); len(others) > 0 {
+			return rev, fmt.Errorf("HF_HUB_OFFLINE is set, and the cache has no revision named %s; unset that variable, or write %s@%s", ref.Revision, ref.Name, others[0].Name())
+		}
 	}
 	return s.ask(ctx, ref)
 }
@@ -186,7 +227,7 @@ func (s *Store) cached(ref Ref) (rev revision, ok bool) {
 	return rev, err == nil && rev.check() == nil
 }
 
-var commitSyntax = lazyregexp.New(`^[0-9a-f]{40}$`)
+var commitSyntax = lazyregexp.New(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
 
 // check makes sure that the commit and the names are safe to use in paths.
 func (r *revision) check() error {

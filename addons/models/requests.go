@@ -38,15 +38,18 @@ func (s *Store) GGUF(ctx context.Context, dir, name string) (found software.Mode
 	case missing == nil && info.IsDir():
 		err = errors.New("it is a directory; name a GGUF file, which llama.cpp's convert_hf_to_gguf.py can make")
 	case missing == nil:
-		err = s.admit(file{Size: info.Size()})
+		err = cmp.Or(checkDownload(ctx, local), s.admit(info.Size()))
 	case err != nil || ref.File == "" && isGGUF(name):
 		err = errors.New("there is no such file, and it is not the name of a repository, such as OWNER/NAME")
 	default:
-		rev, err := s.fetch(ctx, ref, func(all revision) ([]file, error) { return chooseGGUF(all, ref.File) })
+		rev, err := s.open(ctx, ref, func(rev *revision) (err error) {
+			local, err = s.fetchGGUF(ctx, ref, rev)
+			return err
+		})
 		if err != nil {
 			return found, err
 		}
-		local, found.Pinned = filepath.Join(s.Cache, rev.path(ref, rev.Files[0])), []software.Package{rev.pin(ref)}
+		found.Pinned = []software.Package{rev.pin(ref)}
 		found.Public = rev.publicDigests()
 		found.OnHub = rev.hubFiles(ref)
 	}
@@ -65,6 +68,43 @@ func (s *Store) GGUF(ctx context.Context, dir, name string) (found software.Mode
 	return found, nil
 }
 
+// fetchGGUF returns the path of a model's first file, and leaves in rev only the files that tasks get.
+func (s *Store) fetchGGUF(ctx context.Context, ref Ref, rev *revision) (string, error) {
+	if ref.File == "latest" { // Ollama's default tag
+		ref.File = ""
+	}
+	files, err := chooseGGUF(*rev, ref.File)
+	if errors.Is(err, errNoGGUF) && (ref.File == "" || strings.EqualFold(ref.File, "Q8_0")) {
+		local, err := s.convert(ctx, ref, *rev)
+		if err != nil {
+			return "", fmt.Errorf("it has no GGUF file, and Sheaf could not make one: %w\nYou can name another model, or a repository with GGUF files", err)
+		}
+		rev.Files = nil
+		return local, nil
+	}
+	if err := cmp.Or(err, s.admit(sizeOf(files))); err != nil {
+		return "", err
+	}
+	rev.Files = files
+	return filepath.Join(s.Cache, rev.path(ref, files[0])), s.fetch(ctx, ref, *rev, files)
+}
+
+// checkDownload recognizes what people download in place of a model.
+func checkDownload(ctx context.Context, local string) error {
+	f, err := fsutil.Open(ctx, local)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	start, _ := bufio.NewReader(f).Peek(32) // the planner reports an unreadable file
+	if bytes.HasPrefix(bytes.TrimSpace(start), []byte("<")) || bytes.HasPrefix(start, []byte("version https://git-lfs")) {
+		return errors.New("it is a web page or a Git LFS pointer, and not the model itself; name the repository instead, as OWNER/NAME")
+	}
+	return nil
+}
+
+var errNoGGUF = errors.New("the repository has no GGUF file, and Sheaf converts only to Q8_0; remove the tag, or name another repository")
+
 var partName = lazyregexp.New(`^(.*)-\d{5}-of-(\d{5})\.gguf$`)
 
 // partsOf returns the paths of all files of the model that a file belongs to, in order.
@@ -78,18 +118,6 @@ func partsOf(name string) (parts []string) {
 		parts = append(parts, fmt.Sprintf("%s-%05d-of-%s.gguf", m[1], n+1, m[2]))
 	}
 	return parts
-}
-
-// filesOf returns the files of the model whose first file has a name, and their total size.
-func (r *revision) filesOf(name string) (files []file, size int64) {
-	parts := partsOf(name)
-	for _, f := range r.Files {
-		if slices.Contains(parts, f.Name) {
-			files = append(files, f)
-			size += f.Size
-		}
-	}
-	return files, size
 }
 
 func isGGUF(name string) bool { return strings.EqualFold(path.Ext(name), ".gguf") }
@@ -110,7 +138,7 @@ func chooseGGUF(rev revision, pattern string) ([]file, error) {
 	wanted := []string{cmp.Or(pattern, "Q8_0")}
 	switch {
 	case names == nil:
-		return nil, errors.New("the repository has no GGUF file; name one that does, or convert the model with llama.cpp's convert_hf_to_gguf.py")
+		return nil, errNoGGUF
 	case slices.Contains(names, pattern): // it may be a part of another name
 		names = []string{pattern}
 	case pattern == "" && !rev.partial:
@@ -126,8 +154,9 @@ func chooseGGUF(rev revision, pattern string) ([]file, error) {
 		if len(chosen) > 1 {
 			break
 		} else if len(chosen) == 1 {
-			files, size := rev.filesOf(chosen[0].Name)
-			if size <= smallModel {
+			parts := partsOf(chosen[0].Name)
+			files := slices.DeleteFunc(slices.Clone(rev.Files), func(f file) bool { return !slices.Contains(parts, f.Name) })
+			if sizeOf(files) <= smallModel {
 				return files, nil
 			}
 			if large == nil {

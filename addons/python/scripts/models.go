@@ -3,6 +3,7 @@ package scripts
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -10,8 +11,12 @@ import (
 
 	"github.com/sheafgrid/sheaf/addons/cpython"
 	"github.com/sheafgrid/sheaf/addons/cpython/builtin"
+	"github.com/sheafgrid/sheaf/addons/environments"
+	"github.com/sheafgrid/sheaf/addons/environments/requirements"
 	"github.com/sheafgrid/sheaf/addons/models"
 	"github.com/sheafgrid/sheaf/internal/fsutil"
+	"github.com/sheafgrid/sheaf/internal/text/quantity"
+	"github.com/sheafgrid/sheaf/internal/wasm"
 	"github.com/sheafgrid/sheaf/publisher/software"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -26,6 +31,14 @@ func (j *Job) FetchModels(ctx context.Context) (fetched software.Models, _ error
 	if slices.ContainsFunc(facts.Imports, func(i cpython.Import) bool { return i.Module == "onnxruntime" || i.Module == "optimum" }) {
 		hints = append(hints, "onnx")
 	}
+	store, total := j.store(), int64(0)
+	store.Fits = func(size int64) error {
+		total += size
+		if total > software.MaxInputBytes && j.inputsAreLimited(ctx) {
+			return fmt.Errorf("the job's inputs would total %s in WebAssembly; use a smaller model, or an environment", quantity.Excess(total, software.MaxInputBytes))
+		}
+		return nil
+	}
 	for _, name := range j.Models {
 		ref, err := models.Parse(name)
 		if err != nil {
@@ -33,7 +46,7 @@ func (j *Job) FetchModels(ctx context.Context) (fetched software.Models, _ error
 		} else if fetched.Has(ref.Name) {
 			return fetched, j.Fail("models", "%s is named twice; a job can have only one revision of a model", ref.Name)
 		}
-		if err := j.store().Add(ctx, &fetched, ref, hints); err != nil {
+		if err := store.Add(ctx, &fetched, ref, hints); err != nil {
 			return fetched, cmp.Or(ctx.Err(), j.Fail("models", "%s: %w", software.Clip(name), err))
 		}
 		fetched.Env = []string{models.Cache, models.Offline}
@@ -44,16 +57,39 @@ func (j *Job) FetchModels(ctx context.Context) (fetched software.Models, _ error
 	return fetched, nil
 }
 
+// inputsAreLimited reports whether the job is sure to run in WebAssembly without tensors.
+func (j *Job) inputsAreLimited(ctx context.Context) bool {
+	if software.IsScript(j.Main.Name) {
+		script, err := j.readScript(ctx, j.Main, nil)
+		return err == nil && j.Runtime == "" && !j.Requirements.Given() && !requirements.HasHeader(script.Files[script.Name])
+	}
+	module, _ := fsutil.ReadRegular(j.Local(j.Main.Name), wasm.MaxBytes) // planning reports the error
+	info, err := wasm.Inspect(module)
+	return err == nil && !task.UsesTensors(info.Meter())
+}
+
+// fetchTool downloads a tool, unless this machine could not run it.
+func (j *Job) fetchTool(ctx context.Context, url, sha256 string) (string, error) {
+	if j.Environments.CanRun == nil || j.RunHere == nil {
+		return "", errors.New("this command cannot run environments")
+	}
+	if err := j.Environments.CanRun(ctx); err != nil {
+		return "", err
+	}
+	return environments.Download(ctx, url, sha256)
+}
+
 func (j *Job) store() *models.Store {
 	s := models.UserStore()
 	s.Upgrade, s.Progress = j.Requirements.Upgrade, j.Environments.Progress
+	s.FetchTool, s.Run = j.fetchTool, j.RunHere
 	return s
 }
 
 // fetchForRequests returns the model that answers a file of requests, and the runtime for it.
 func (j *Job) fetchForRequests(ctx context.Context) (fetched software.Models, err error) {
 	if len(j.Models) != 1 {
-		return fetched, j.Fail("models", "a file of requests needs exactly one model; name a GGUF file, or a repository that has one, with --model or under models")
+		return fetched, j.Fail("models", "a file of requests needs exactly one model; name a GGUF file, or a repository, with --model or under models")
 	}
 	if len(j.Main.Args) > 0 || j.Requirements.Given() {
 		return fetched, j.Fail("program", "a file of requests takes no arguments or requirements; put parameters into the requests")
