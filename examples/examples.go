@@ -1,7 +1,7 @@
-// Package examples carries five real applications inside the sheaf binary: digits trains small neural networks and
+// Package examples carries real applications inside the sheaf binary: digits trains small neural networks and
 // ranks them, primes counts primes and twin primes, means draws the mean of each handwritten digit, factors finds
 // prime factors, which another program checks, and epidemic is a sweep in Python. Between them they show three ways to
-// split a job: a grid of settings, a range of numbers, the lines of a file.
+// split a job: a grid of settings, a range of numbers, the lines of a file. chat and embeddings send requests to models.
 //
 // Each has a folder of its name with all that a submission needs: job.yaml, the programs and the inputs
 // that it names, a README.md that says what must come out, and the attribution of its data where there is any. Only
@@ -17,6 +17,7 @@ import (
 	"io/fs"
 )
 
+//go:embed chat/job.yaml chat/README.md chat/requests.jsonl embeddings/job.yaml embeddings/README.md embeddings/requests.jsonl
 //go:embed digits/job.yaml digits/README.md digits/ATTRIBUTION.md digits/digits.csv digits/train.wasm digits/rank.wasm
 //go:embed epidemic/job.yaml epidemic/README.md epidemic/sir.py
 //go:embed factors/job.yaml factors/README.md factors/factor.wasm factors/verify.wasm
@@ -25,7 +26,9 @@ import (
 var files embed.FS
 
 // Names lists the examples: the folders in Files. The caller owns the list.
-func Names() []string { return []string{"digits", "epidemic", "factors", "means", "primes"} }
+func Names() []string {
+	return []string{"chat", "digits", "embeddings", "epidemic", "factors", "means", "primes"}
+}
 
 // Files holds one folder for each example, without subfolders, to be copied out with os.CopyFS, all of them together:
 // job files may name files of other examples.

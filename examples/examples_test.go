@@ -169,7 +169,7 @@ func TestJobFilesNameWhatIsThere(t *testing.T) {
 			t.Fatal(err)
 		}
 		matches := named.FindAllStringSubmatch(string(job), -1)
-		want := map[string]int{"digits": 3, "primes": 2, "means": 3, "factors": 2, "epidemic": 1}[name] // primes and factors have no data
+		want := map[string]int{"digits": 3, "primes": 2, "means": 3, "factors": 2, "epidemic": 1, "chat": 1, "embeddings": 1}[name] // primes and factors have no data
 		if len(matches) != want {
 			t.Errorf("%s/job.yaml: %d files named, want %d: a program, a reduction, data if there are any", name, len(matches), want)
 		}
@@ -232,7 +232,7 @@ func TestProgramsAskForLittle(t *testing.T) {
 		fd_prestat_get fd_read fd_readdir fd_seek fd_write path_open proc_exit`)
 	e := newEngine(t, wazero.NewRuntimeConfigInterpreter())
 	programs, err := fs.Glob(examples.Files(), "*/*.wasm")
-	if err != nil || len(programs) != 2*(len(examples.Names())-1) { // epidemic is a script
+	if err != nil || len(programs) != 2*(len(examples.Names())-3) { // epidemic is a script, and two have only requests
 		t.Fatalf("programs are %q (%v), want two for each example", programs, err)
 	}
 	for _, p := range programs {

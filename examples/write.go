@@ -47,10 +47,12 @@ func Write(name, dir string) ([]string, error) {
 // Summary returns a line about one of Names.
 func Summary(name string) string {
 	return map[string]string{
-		"digits":   "train small neural networks with a grid of settings, and rank them",
-		"epidemic": "simulate outbreaks with a Python script and numpy",
-		"factors":  "factor numbers, and check each result with a second program",
-		"means":    "split a CSV file by lines, and draw the mean of each digit",
-		"primes":   "count primes in ranges, and add up the counts",
+		"chat":       "ask a small language model some questions",
+		"embeddings": "turn sentences into vectors with a small model",
+		"digits":     "train small neural networks with a grid of settings, and rank them",
+		"epidemic":   "simulate outbreaks with a Python script and numpy",
+		"factors":    "factor numbers, and check each result with a second program",
+		"means":      "split a CSV file by lines, and draw the mean of each digit",
+		"primes":     "count primes in ranges, and add up the counts",
 	}[name]
 }

@@ -23,6 +23,14 @@ liar() {
   SHEAF=$BUILT/sheaf python3 deploy/llama/testdata/test_liar.py -v
 }
 
+check long names "$RUNTIME $SANDBOX" go:addons/models addons/models/testdata addons/python/scripts/models.go deploy/llama/build.sh examples/{chat,embeddings}
+names() {
+  need python3
+  need_sheaf
+  step "the examples, with models that have to be converted"
+  PATH=$BUILT:$PATH addons/models/testdata/check.sh "$BUILT/names"
+}
+
 check long answers "$RUNTIME $SANDBOX" deploy/llama go:addons/models examples/{language,local.sh,three.sh,models/requirements.txt}
 answers() {
   local packages
