@@ -148,6 +148,9 @@ func CheckRequests(r io.Reader) (verbose bool, _ error) {
 	lines.Buffer(nil, indexing.MaxLineRange)
 	for n := 1; lines.Scan(); n++ {
 		verbose = verbose || bytes.Contains(lines.Bytes(), []byte("logprobs")) || bytes.Contains(lines.Bytes(), []byte("embeddings"))
+		if n == 1 && bytes.HasPrefix(lines.Bytes(), []byte("[")) {
+			return false, errors.New("it is a JSON array; write each request on one line, without brackets or commas around it")
+		}
 		var request map[string]json.RawMessage
 		var id *string
 		if json.Unmarshal(lines.Bytes(), &request) != nil || json.Unmarshal(request["custom_id"], &id) != nil || id == nil {
