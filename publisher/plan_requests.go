@@ -24,8 +24,12 @@ const llamaApp = "llama"
 // FailedRequests returns an error with CodeTasksFailed if some requests to a model got an error instead of an answer.
 // Their tasks still succeed, so that the other answers are gathered and reduced.
 func FailedRequests(t table.Table) error {
+	where := "answers.jsonl"
+	if t.Labels() {
+		where = "the last column of --csv"
+	}
 	if n := t.Refused(); n > 0 {
-		return CodeTasksFailed.Errorf("%s failed; the error of each is in answers.jsonl", terminal.Plural(n, "request"))
+		return CodeTasksFailed.Errorf("%s failed; the error of each is in %s", terminal.Plural(n, "request"), where)
 	}
 	return nil
 }

@@ -13,6 +13,14 @@ requests() {
   SHEAF=$BUILT/sheaf LLAMA=$OUTPUT/llama.wasm python3 deploy/llama/testdata/test_architectures.py
 }
 
+check short rows "$PROGRAM" publisher/python/sheaf deploy/llama/testdata/test_{tiny,rows}.py
+rows() {
+  need python3
+  need_sheaf
+  step "labelling a table with a tiny model, here and on a cluster"
+  SHEAF=$BUILT/sheaf python3 -B deploy/llama/testdata/test_rows.py
+}
+
 check long liar "$PROGRAM" go:cmd/sheaf-gpu deploy/llama/testdata/test_{liar,architectures}.py
 liar() {
   need python3

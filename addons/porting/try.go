@@ -40,6 +40,7 @@ func TryEach(a *app, f cli.ServerFlags, job *tables.JobFlags, tasks int, try fun
 	if err := terminal.InRange("--tasks", int64(tasks), 1, maxTried, ""); err != nil {
 		return err
 	}
+	defer job.Close()
 	chain, err := job.Load(a, f.Python(a))
 	if err != nil {
 		return err

@@ -2,7 +2,8 @@
 // file or a plot, sheaf job extend adds points to a sweep, and sheaf job retry runs its failed and cancelled tasks
 // again. sheaf job run and sheaf job submit print their tables with the same Flags and Printer, and a Gatherer merges
 // the files of all tasks for --gather. The subpackage plot draws the plots. The hidden sheaf job stream runs the jobs of
-// the Python package's streams.
+// the Python package's streams. With --prompt, the rows of a user's table become requests to a model, and the Printer
+// writes those rows with their answers.
 //
 // # What it needs from the core
 //

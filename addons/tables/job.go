@@ -11,12 +11,13 @@ import (
 	"github.com/sheafgrid/sheaf/internal/fsutil"
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/join"
 	"github.com/sheafgrid/sheaf/publisher/software"
 )
 
 // JobFlags describe a job: by its file, or by a program and its parameters.
 type JobFlags struct {
-	File      string      `arg:"" help:"A job file, a directory containing job.yaml, a directory of job files, a program, a container image, or a .jsonl file of requests for --model." placeholder:"FILE"`
+	File      string      `arg:"" help:"A job file, a directory containing job.yaml, a directory of job files, a program, a container image, or a CSV file or .jsonl file of requests for --model." placeholder:"FILE"`
 	Args      programArgs `arg:"" optional:"" sep:"none" help:"The program's arguments. Arguments like seed=1..100 or beta=0.1,0.2 are parameters: each combination of their values becomes a task."`
 	Module    bool        `short:"m" help:"FILE is the name of a Python module or package, to be started as by python -m."`
 	Table     string      `help:"For a program: a CSV file with a row of parameters for each task." placeholder:"FILE"`
@@ -28,6 +29,7 @@ type JobFlags struct {
 
 	InputColumn []string `help:"For a program: a column of --table that names an input file for each task, which finds it at /in/PATH. Can be repeated." sep:"none" placeholder:"COLUMN[=PATH]" rare:""`
 	Model       []string `help:"A model from the Hugging Face Hub that the job needs. Tasks find it by name, offline. Can be repeated. For a file of requests: a GGUF file, or a repository that has one." sep:"none" placeholder:"NAME[@REVISION]" group:"Software:"`
+	promptFlags
 	cli.SetupFlags
 	cli.ScriptFlags
 	cli.LimitFlags
@@ -39,23 +41,27 @@ type JobFlags struct {
 	OutDir string `kong:"-"` // the command's --out, if it has one
 }
 
-// Load reads the job. python reads its scripts.
+// Load reads the job. python reads its scripts. Call Close once the job's files are no longer needed.
 func (f *JobFlags) Load(a *app, python software.PythonTools) (chain *publisher.ChainFile, err error) {
 	if f.Module && len(f.Args) > 0 && (f.File == "python" || f.File == "python3") { // the command as it was written for a shell
 		f.File, f.Args = f.Args[0], f.Args[1:]
 	} else if !f.Module {
 		f.File = cmp.Or(publisher.MainOf(f.File), f.File)
 	}
-	if f.Chunksize > 0 && f.Split == "" && !software.IsRequests(f.File) {
+	asks := software.IsRequests(f.File) || f.Prompt != ""
+	if f.Prompt == "" && (f.Schema != "" || f.MaxTokens > 0 || join.IsTable(f.File) && f.Model != nil) || f.Prompt != "" && f.Model == nil {
+		return nil, terminal.Usagef("labelling a table needs a model and a prompt, as in: reviews.csv --model NAME --prompt 'Is this positive? {text}'")
+	}
+	if f.Chunksize > 0 && f.Split == "" && !asks {
 		return nil, terminal.Usagef("--chunksize applies only to --split; in a job file, set the key chunksize")
 	}
 	if f.Header != nil && f.Split == "" {
 		return nil, terminal.Usagef("--header applies only to --split; in a job file, write split: {file: PATH, header: N}")
 	}
 	switch described := len(f.Args)+len(f.Input)+len(f.InputColumn)+len(f.Package) > 0 || f.Table != "" || f.Split != "" || f.Stdin != "" || f.Runtime != ""; {
-	case described && !f.Module && IsJobFile(f.File):
+	case described && !f.Module && !asks && IsJobFile(f.File):
 		return nil, terminal.Usagef("%s is a job file, so arguments, parameters, inputs and packages must be set in that file; to set them on the command line, specify the program instead", f.File)
-	case described || f.Module || software.IsRequests(f.File) || software.Interpreter(f.File) != "" || image.Is(f.File) || (len(f.Env)+len(f.Mkdir) > 0 || f.Wanted().Given()) && !IsJobFile(f.File):
+	case described || f.Module || asks || software.Interpreter(f.File) != "" || image.Is(f.File) || (len(f.Env)+len(f.Mkdir) > 0 || f.Wanted().Given()) && !IsJobFile(f.File):
 		chain = &publisher.ChainFile{Steps: make([]*publisher.JobFile, 1)}
 		chain.Steps[0], err = f.program(a, python)
 	default:
@@ -97,7 +103,12 @@ func (f *JobFlags) program(a *app, python software.PythonTools) (*publisher.JobF
 	if f.Module {
 		c.Program, c.Module = "", f.File
 	}
-	file, err := c.JobFile(a.Context, dir)
+	var file *publisher.JobFile
+	if f.Prompt != "" {
+		file, err = f.labelling(a, c, dir)
+	} else {
+		file, err = c.JobFile(a.Context, dir)
+	}
 	if err != nil {
 		return nil, cmp.Or(a.Context.Err(), terminal.WithExit(err, terminal.ExitUsage))
 	}

@@ -1,10 +1,10 @@
 package tables
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -44,10 +44,16 @@ type Printer struct {
 	table.Reader
 	Report Report // is completed by Finish
 
+	// For a job with a prompt.
+	Source string // the user's table; by default, the job's name with .csv
+	Dir    string // has the job's results; if it is "", Fetch writes them
+	Fetch  func(job task.JobID, dir string) error
+
 	a        *app
 	flags    Flags
 	plot     plot.Options
 	plotFile string
+	answers  bool // see TableCommand
 	told     bool // the rows are already on the screen
 
 	ended map[task.JobID]bool // the jobs of a sweep that are no longer running
@@ -161,7 +167,7 @@ func (p *Printer) Finish(t table.Table, name, state string) error {
 	for _, note := range p.Report.Notes {
 		p.Say("%s", terminal.Fold("", note))
 	}
-	if err := errors.Join(p.writeCSV(sheet), p.writePlot(sheet)); err != nil {
+	if err := errors.Join(p.writeRows(t, sheet), p.writePlot(sheet)); err != nil {
 		return err
 	}
 	r := &p.Report
@@ -268,31 +274,47 @@ func (p *Printer) show(s table.Sheet) {
 	}
 }
 
-func (p *Printer) writeCSV(s table.Sheet) error {
-	switch p.flags.CSV {
-	case "":
-		return nil
-	case "-":
-		return s.WriteCSV(p.a.Stdout)
+func (p *Printer) writeRows(t table.Table, s table.Sheet) error {
+	asks := t.AnswersRequests() && (p.Dir != "" || p.Fetch != nil) // a chain's directory has neither
+	labels := asks && t.Labels()
+	switch {
+	case asks && p.answers:
+		return p.withAnswers(func(read answerReader) error { return p.printAnswers(t, read) })
+	case labels && p.flags.CSV == "":
+		p.Say("To get your rows with their answers, add --csv FILE.")
+	case labels:
+		return p.withAnswers(func(read answerReader) error { return p.writeLabelled(t, read) })
+	case p.flags.CSV != "":
+		return p.writeCSV(s.Names(), func(w io.Writer) (int, error) { return len(s.Lines), s.WriteCSV(w) })
 	}
-	var b bytes.Buffer
-	if err := s.WriteCSV(&b); err != nil {
-		return err
-	}
-	if err := writeInPlace(p.flags.CSV, b.Bytes()); err != nil {
-		return fmt.Errorf("--csv: %w", err)
-	}
-	p.Say("Wrote %s to %s, with the columns %s.", terminal.Plural(len(s.Lines), "row"), p.flags.CSV, terminal.ClipLine(terminal.Printable(strings.Join(s.Names(), ", ")), 200))
 	return nil
 }
 
-// writeInPlace writes to a file, a pipe or a device. Only files are truncated, because that can fail for NUL.
-func writeInPlace(path string, data []byte) error {
-	info, err := os.Stat(path)
-	if err == nil && !info.Mode().IsRegular() {
-		return fsutil.Save(path, data, 0)
+func (p *Printer) writeCSV(columns []string, write func(io.Writer) (rows int, err error)) error {
+	if p.flags.CSV == "-" {
+		_, err := write(p.a.Stdout)
+		return err
 	}
-	return os.WriteFile(path, data, 0o666)
+	file, err := createInPlace(p.flags.CSV)
+	if err != nil {
+		return fmt.Errorf("--csv: %w", err)
+	}
+	rows, err := write(file)
+	if err := cmp.Or(err, file.Close()); err != nil {
+		return fmt.Errorf("--csv: %w", err)
+	}
+	p.Say("Wrote %s to %s, with the columns %s.", terminal.Plural(rows, "row"), p.flags.CSV, terminal.ClipLine(terminal.Printable(strings.Join(columns, ", ")), 200))
+	return nil
+}
+
+// createInPlace opens a file, a pipe or a device. Only files are truncated, because that can fail for NUL.
+func createInPlace(path string) (*os.File, error) {
+	flags := os.O_WRONLY
+	info, err := os.Stat(path)
+	if err != nil || info.Mode().IsRegular() {
+		flags |= os.O_CREATE | os.O_TRUNC
+	}
+	return os.OpenFile(path, flags, 0o666)
 }
 
 func (p *Printer) writePlot(s table.Sheet) error {

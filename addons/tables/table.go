@@ -21,7 +21,9 @@ type app = terminal.Terminal
 
 // TableCommand is sheaf job table.
 type TableCommand struct {
-	Job string `arg:"" help:"The job's ID or name, or a directory with its results."`
+	Job     string `arg:"" help:"The job's ID or name, or a directory with its results."`
+	Table   string `help:"For a job with --prompt: the table that it labels. Default: NAME.csv, for a job of that name." placeholder:"FILE" rare:""`
+	Answers bool   `hidden:"" help:"With --json: also print the answers of a job of requests, for the Python package."`
 	Flags
 	cli.ResultFlags
 }
@@ -34,8 +36,11 @@ func (c *TableCommand) Run(a *app) error {
 	if err := p.ProtectInputs(func(path string) bool { return publisher.IsResultFile(c.Job, path) }); err != nil {
 		return err
 	}
+	p.Source = c.Table
+	p.answers = c.Answers
 	switch {
 	case fsutil.Exists(filepath.Join(c.Job, "manifest.json")):
+		p.Dir = c.Job
 		return c.ofFolder(p)
 	case publisher.IsChainFolder(c.Job):
 		return c.ofChainFolder(p)
@@ -160,6 +165,13 @@ func (p *Printer) FromCluster(s *cli.Session, id task.JobID) error {
 	p.ended = map[task.JobID]bool{}
 	for _, job := range read.Jobs {
 		p.ended[job.View.Job] = !publisher.Running.Is(job.View.State)
+	}
+	p.Fetch = func(id task.JobID, dir string) error {
+		job, err := s.KeptJob(p.a.Context, id)
+		if err == nil {
+			_, err = s.DownloadChecked(p.a.Context, read.Checked, job, dir, publisher.FetchOptions{WithoutInputs: true})
+		}
+		return err
 	}
 	err = p.Finish(t, name, j.State)
 	if err == nil {

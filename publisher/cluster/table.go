@@ -8,6 +8,7 @@ import (
 	"github.com/sheafgrid/sheaf/internal/terminal"
 	"github.com/sheafgrid/sheaf/protocol"
 	"github.com/sheafgrid/sheaf/publisher"
+	"github.com/sheafgrid/sheaf/publisher/referee"
 	"github.com/sheafgrid/sheaf/publisher/table"
 	"github.com/sheafgrid/sheaf/task"
 )
@@ -31,7 +32,8 @@ type JobTable struct {
 	Job   protocol.JobView // the sweep's current job, or a chain that has rounds or has not started a job
 	Jobs  []*SweepJob      // oldest first, without those that were forgotten
 
-	Verdict error // see publisher.Verdict
+	Verdict error          // see publisher.Verdict
+	Checked referee.Report // for DownloadChecked
 }
 
 // Table returns a job's results so far; see publisher.Backend. It includes the jobs that extend or retry the job, and
@@ -71,6 +73,7 @@ func (c *Client) ReadTable(ctx context.Context, id task.JobID, o TableOptions) (
 		t, err = c.readTable(ctx, id, o)
 	}
 	t.Table.Statement, t.Verdict = report.Statement, report.Err()
+	t.Checked = report
 	return t, cmp.Or(err, t.confirm(report))
 }
 

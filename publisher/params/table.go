@@ -115,14 +115,10 @@ func (t *Table) Blob(d task.Digest) ([]byte, error) {
 // ReadTable reads a file whose first row names the columns. Commas, semicolons, tabs or bars stand between values.
 // Comments, empty rows, empty columns without a name, and spaces around values are left out.
 func ReadTable(name string, file []byte) (Table, error) {
-	text, err := textfile.Decode(file)
+	r, err := openTable(name, file)
 	if err != nil {
-		if kind, known := textfile.KindOf(file); known {
-			err = fmt.Errorf("it is %s; %s", kind.Is, kind.Remedy(name))
-		}
 		return Table{}, err
 	}
-	r := newTableReader(string(text))
 	for line := range strings.Lines(r.text) {
 		if len(line) > maxLine {
 			return Table{}, longRow(line)
@@ -143,6 +139,17 @@ func ReadTable(name string, file []byte) (Table, error) {
 			return Table{}, fmt.Errorf("line %d: %w", r.line(), err)
 		}
 	}
+}
+
+func openTable(name string, file []byte) (*tableReader, error) {
+	text, err := textfile.Decode(file)
+	if err != nil {
+		if kind, known := textfile.KindOf(file); known {
+			err = fmt.Errorf("it is %s; %s", kind.Is, kind.Remedy(name))
+		}
+		return nil, err
+	}
+	return newTableReader(string(text)), nil
 }
 
 // maxLine leaves room for padding and empty cells. A longer line is not parsed, because its cells could fill the memory.
@@ -219,7 +226,7 @@ func (r *tableReader) next() ([]string, error) {
 			r.noteOncef("hash", "line %d starts with #, but becomes a task; to make it a comment, put a space after the #", line)
 		}
 		if _, ok := errors.AsType[*csv.ParseError](err); ok {
-			return nil, fmt.Errorf("line %d: unclosed or misplaced quotation mark; quote the whole value, and double any quotes inside it: \"5\"\" disk\"", r.lineAt(err))
+			return nil, r.badQuote(err)
 		}
 		if err != nil {
 			return nil, err
@@ -227,10 +234,14 @@ func (r *tableReader) next() ([]string, error) {
 		for k := range row {
 			row[k] = strings.TrimSpace(row[k])
 		}
-		if slices.ContainsFunc(row, func(v string) bool { return v != "" }) {
+		if !isBlank(row) {
 			return row, nil
 		}
 	}
+}
+
+func (r *tableReader) badQuote(err error) error {
+	return fmt.Errorf("line %d: unclosed or misplaced quotation mark; quote the whole value, and double any quotes inside it: \"5\"\" disk\"", r.lineAt(err))
 }
 
 func (r *tableReader) add(row []string) error {

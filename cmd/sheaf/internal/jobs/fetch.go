@@ -267,7 +267,9 @@ func (c *fetchCommand) showJob(a *app, r fetchReport) {
 			a.Say("Fetch into the same directory again later to replace the provisional results with final results.")
 		}
 	}
-	if r.Table != "" {
+	if lines := m.Spec.Split.Lines; lines != nil && lines.Path == table.RequestsPath && m.Spec.Columns != nil {
+		a.Say("Get your rows with their answers with: sheaf job table %s --csv FILE", terminal.ShellWord(c.Out))
+	} else if r.Table != "" {
 		a.Say("Table:        %s", r.Table)
 	} else if m.Spec.Collect == task.CollectTable && !c.OnlyReduced {
 		a.Say("There is no %s: a table holds at most %s tasks.", publisher.TableName, quantity.Grouped(table.MaxRows))

@@ -61,6 +61,9 @@ func (c *runCommand) Run(a *app) error {
 		return err
 	}
 	c.OutDir = c.Out
+	p.Source = c.File
+	p.Dir = c.Out
+	defer c.Close()
 	file, err := c.Load(a, cli.ServerFlags{}.Python(a))
 	if err != nil {
 		return err
@@ -74,7 +77,7 @@ func (c *runCommand) Run(a *app) error {
 		return err
 	}
 	if err := p.ProtectInputs(func(path string) bool {
-		return file.Reads(plan, path) || c.Out != "" && publisher.IsResultFile(c.Out, path)
+		return file.Reads(plan, path) || c.Reads(path) || c.Out != "" && publisher.IsResultFile(c.Out, path)
 	}); err != nil {
 		return err
 	}
@@ -262,6 +265,7 @@ func (c *runCommand) save(ctx context.Context, job *local.Job) error {
 func (r *localRun) finishRun(t table.Table, job *local.Job, root, reduced task.Digest, retries []task.Digest) error {
 	r.Report = tables.Report{Job: job.ID, ResultRoot: root, ReduceRoot: reduced, Reused: &job.Reused, Runtime: publisher.RuntimeOf(&job.Spec)}
 	r.refused = publisher.FailedRequests(t)
+	r.Fetch = func(_ task.JobID, dir string) error { return job.Save(r.a.Context, dir) }
 	err := r.Finish(t, job.Spec.Name, string(publisher.Done))
 	if err == nil {
 		if file := r.steps[0]; file.Gather != "" && r.Out != "" {
@@ -329,7 +333,7 @@ func (r *localRun) tell(job *local.Job) {
 		r.Say("The results are in %s, and the tasks' logs are in %s.", r.Out, filepath.Join(r.Out, publisher.UncheckedName))
 	case r.Out != "":
 		r.Say("All outputs are in %s.", r.Out)
-	case r.files && r.steps[0].Gather == "":
+	case r.files && r.steps[0].Gather == "" && r.Prompt == "":
 		r.Say("Tasks also wrote files. To get them, run the same command with --gather DIR or --out DIR; nothing will be recomputed.")
 	}
 }

@@ -45,6 +45,7 @@ func (c *submitCommand) Run(a *app) error {
 		aside := *a
 		aside.Stdout, a = a.Stderr, &aside
 	}
+	p.Source = c.File
 	s, id, err := c.submit(a, p)
 	if err != nil {
 		return err
@@ -83,6 +84,7 @@ func (c *submitCommand) wantsTable() bool { return !reflect.ValueOf(c.Flags).IsZ
 // submit starts the job. An ordinary job's files are checked before the cluster is contacted; a chain may have to look
 // up other jobs first.
 func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id task.JobID, err error) {
+	defer c.Close()
 	file, err := c.Load(a, c.Python(a))
 	if err != nil {
 		return nil, id, err
@@ -115,7 +117,7 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 	}
 	plan, err := c.Plan(a, file, find)
 	if err == nil {
-		err = p.ProtectInputs(func(path string) bool { return file.Reads(plan, path) })
+		err = p.ProtectInputs(func(path string) bool { return file.Reads(plan, path) || c.Reads(path) })
 	}
 	if err == nil {
 		showDirs(a, &plan.Chain)
@@ -162,6 +164,9 @@ func (c *submitCommand) submit(a *app, p *tables.Printer) (s *cli.Session, id ta
 	}
 	a.Print(result)
 	a.Say("Submitted %s of project %s as job %s: %s.", plan.Chain.Name, plan.Project, id, what)
+	if c.Prompt != "" && c.CSV == "" {
+		a.Say("Get your rows with their answers with: sheaf job table %s --table %s --csv FILE --server %s", id, terminal.ShellWord(c.File), s.Servers())
+	}
 	if c.Gather == "" {
 		tables.ShowHowToGather(a, file, id, s.Servers())
 	} else if job := file.Job(); job != nil {
