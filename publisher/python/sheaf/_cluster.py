@@ -242,6 +242,8 @@ class Cluster(Executor):
                 job.carry(name, value)
             elif not self._server or value._server[:1] != self._server[:1]:
                 job.carry(name, self._outcome(value))
+            elif value._job and value._job._file.endswith(".jsonl"):
+                job.carry(name, self._outcome(value))  # the cluster would pass counts instead of answers
             elif isinstance(value, Table) and value._shared and (self._options.get("partial") or value._in_parts):
                 job.carry(name, self._outcome(value))  # the cluster would leave out a failed call's whole task
             elif value._job and value._job.native and not job.luggage.environment:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import html
+import json
 import os
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -17,7 +18,7 @@ from ._errors import Error, warn
 from ._files import WrittenFiles
 from ._followed import Followed, Plot, delivers
 from ._job import Job
-from ._program import Command, call
+from ._program import SAMPLE_OFF, Command, call
 from ._row import Row, printable, report_losses
 
 SHOWN = 10  # rows, where a table is printed
@@ -242,10 +243,21 @@ class Table(Followed):
 
     @delivers
     def results(self) -> list[Any]:
-        """Returns all results in task order. Raises the TaskError of the first failed task."""
+        """Returns all results in task order. Raises the TaskError of the first failed task.
+
+        For a file of requests, returns the answer to each request, as in answers.jsonl.
+        """
         for index in range(len(self)):
             self._at(index).result()  # nobody should wait for the whole job to hear of it
-        return [row.result() for row in self.rows()]
+        results = [row.result() for row in self.rows()]
+        if results and all(isinstance(counts, dict) and list(counts) == ["answered", "refused"] for counts in results):
+            return self._answers() or results  # another program may print the same words
+        return results
+
+    def _answers(self) -> list[Any]:
+        waiver = [] if self.statement.checked else [SAMPLE_OFF]  # the caller has waited for any check that is due
+        lines = Command("job", "table", self.id, "--answers", *self._server, *waiver)
+        return [json.loads(line["stdout"]) for line in lines if "stdout" in line]
 
     def _exported(self, wait: bool) -> list[Row]:
         rows = self.rows(wait=wait)
