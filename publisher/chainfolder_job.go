@@ -40,6 +40,9 @@ type outcome struct {
 // ReadJobFolder reads a folder that a fetch has finished.
 func ReadJobFolder(dir string) (*JobFolder, error) { return readJobFolder(dir, false) }
 
+// SalvageJobFolder is ReadJobFolder, and includes what the tasks of a cancelled job have finished.
+func SalvageJobFolder(dir string) (*JobFolder, error) { return readJobFolder(dir, true) }
+
 // readJobFolder can also salvage what the tasks of a cancelled job have finished, since those results will never be
 // final or reduced. It does not salvage a job that was stopped because of wrong results.
 func readJobFolder(dir string, salvage bool) (*JobFolder, error) {
