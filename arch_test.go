@@ -61,6 +61,7 @@ var addons = []struct{ name, imports string }{
 	{"cpython", ""},
 	{"environments", "containers cpython"},
 	{"tables", "containers"},
+	{"serve", "tables"},
 	{"python", "containers cpython environments models"},
 	{"slurm", "environments"},
 	{"porting", "containers cpython environments python tables"},
@@ -120,7 +121,7 @@ var confined = map[string][]string{
 	"github.com/google/jsonschema-go":   {}, // tests alone
 	"mvdan.cc/sh/v3":                    {"addons/environments/layers"},
 	"aead.dev/minisign":                 {"addons/desktop/update", "deploy/release", "addons/site/download"},
-	"net/http":                          {"lab/s3test", "addons/backup/backupapi", "addons/desktop/control", "addons/desktop/page", "addons/desktop/update", "addons/commons/power", "addons/commons/feed", "addons/commons/loans", "coordinator", "coordinator/addon", "coordinator/blobs", "coordinator/peers", "coordinator/front", "addons/certificates", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "addons/site", "coordinator/uploads", "coordinator/reclaim", "coordinator/members", "lab/coordinatortest", "lab/bench", "lab/loadgen", "lab/trials", "lab/sybil", "lab/processes", "internal/remote", "internal/remote/http", "internal/remote/proxy", "addons/site/tab", "lab/tabtest", "addons/mirror", "storage/parts", "addons/s3", "coordinator/gate", "addons/boinc/gateway", "addons/monitoring", "addons/monitoring/exporter", "addons/commons/logcopy", "addons/commons/forecasts", "addons/environments/tools", "addons/models"},
+	"net/http":                          {"lab/s3test", "addons/backup/backupapi", "addons/desktop/control", "addons/desktop/page", "addons/desktop/update", "addons/commons/power", "addons/commons/feed", "addons/commons/loans", "coordinator", "coordinator/addon", "coordinator/blobs", "coordinator/peers", "coordinator/front", "addons/certificates", "coordinator/answer", "coordinator/forward", "coordinator/httpapi", "coordinator/requests", "addons/site", "coordinator/uploads", "coordinator/reclaim", "coordinator/members", "lab/coordinatortest", "lab/bench", "lab/loadgen", "lab/trials", "lab/sybil", "lab/processes", "internal/remote", "internal/remote/http", "internal/remote/proxy", "addons/site/tab", "lab/tabtest", "addons/mirror", "storage/parts", "addons/s3", "coordinator/gate", "addons/boinc/gateway", "addons/monitoring", "addons/monitoring/exporter", "addons/commons/logcopy", "addons/commons/forecasts", "addons/serve", "addons/environments/tools", "addons/models"},
 }
 
 var listImports = sync.OnceValues(func() ([]byte, error) {

@@ -10,7 +10,7 @@ race() {
   many="$many|TestOutcomes|TestNothingEscapes|TestNative|TestLimitOn|TestExtreme|StateOfATrail|StatesOfATrail|TestPieces|TestLarge|TestSeedDecides|TestEveryProgram"
   many="$many|TestErrata|TestACorrectionMarks|TestProductsHave|TestDocumentedLimits|$(scripts backup check checkpoint compare dispute gpu help image kernels large load log mistakes native members proof sandbox segment sim story)"
   many="$many|$(scripts bench commons finding peers power rescue restore_identity steer)"
-  many="$many|TestTutorial|$(scripts array array_setup array_warnings models module python readme requests split)" # these compile large runtimes
+  many="$many|TestTutorial|$(scripts array array_setup array_warnings models module python readme requests serve split)" # these compile large runtimes
   CGO_ENABLED=1 cached_tests -race -short -run . -skip "$many" "$@" # -run includes the slow tests
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/sheafgrid/sheaf/addons/desktop"
 	"github.com/sheafgrid/sheaf/addons/mirror"
 	"github.com/sheafgrid/sheaf/addons/porting"
+	"github.com/sheafgrid/sheaf/addons/serve"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/jobs"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/internal/operator"
@@ -52,6 +53,7 @@ type commands struct {
 	CC          porting.CCCommand           `cmd:"" passthrough:"" help:"Compile C for volunteers' machines."`
 	CXX         porting.CXXCommand          `cmd:"" passthrough:"" help:"Compile C++ for volunteers' machines." name:"c++"`
 	Job         jobs.Command                `cmd:"" help:"Submit jobs, watch them, and fetch results."`
+	Serve       serve.Command               `cmd:"" help:"Offer OpenAI's API on this machine, and answer its requests with jobs."`
 	Example     porting.ExampleCommand      `cmd:"" help:"Write an example job into the current directory."`
 	Import      importCommand               `cmd:"" help:"Import a project from another system."`
 	Vouch       operator.VouchCommand       `cmd:"" help:"Confirm that you know who owns an account."`

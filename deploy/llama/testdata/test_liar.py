@@ -13,6 +13,7 @@ import subprocess
 import tempfile
 import time
 import unittest
+import urllib.request
 from pathlib import Path
 
 from test_architectures import gguf, seeded
@@ -135,6 +136,48 @@ class Liar(unittest.TestCase):
         self.assertRegex(self.log("watch"), r"sample of 21 requests will take about \d.* on this machine's CPU")
         self.check_outcome()
         self.check_root()
+
+    def test_serve(self):
+        """A batch outlives its server, and both it and a call get the honest answers."""
+        self.write_job(requests=8, chunksize=4)
+        self.liar()
+        listen = free_addresses()[0]
+
+        def start_server():
+            process = self.start("serve", "serve", "--model", self.model, "--listen", listen, "--chunksize=4")
+            self.wait_until(lambda: "OPENAI_API_KEY" in self.log("serve"))
+            return process
+
+        def ask(path, body=None, kind="application/json"):
+            key = (self.folder / "home/sheaf/serve/key").read_text()
+            headers = {"Authorization": "Bearer " + key, "Content-Type": kind}
+            request = urllib.request.Request(f"http://{listen}/v1/{path}", body and body.encode(), headers)
+            with urllib.request.urlopen(request, timeout=PATIENCE) as response:
+                return response.read().decode()
+
+        server = start_server()
+        requests = (self.folder / "requests.jsonl").read_text()
+        part = "--x\r\nContent-Disposition: form-data; name={}\r\n\r\n{}\r\n"
+        form = part.format("purpose", "batch") + part.format("file; filename=a", requests) + "--x--"
+        file = json.loads(ask("files", form, "multipart/form-data; boundary=x"))["id"]
+        batch = json.loads(ask("batches", json.dumps({"input_file_id": file, "endpoint": "/v1/completions"})))["id"]
+        self.wait_until(lambda: "Computed task" in self.log("liar"))
+        server.kill()
+        server.wait()
+        start_server()
+        self.volunteer("one")
+        self.volunteer("two")
+        self.wait_until(lambda: json.loads(ask("batches/" + batch))["status"] != "in_progress")
+        ended = json.loads(ask("batches/" + batch))
+        self.assertEqual(ended["status"], "completed", ended)
+        self.assertIn("certified", ended["metadata"]["sheaf_statement"])
+        self.assertEqual(self.sheaf("job", "list").count(batch), 1)
+        self.sheaf("job", "run", "job.yaml", "--gather=ours")
+        truth = (self.folder / "ours/answers.jsonl").read_text()
+        self.assertEqual(ask(f"files/{ended['output_file_id']}/content"), truth)
+        request, answer = (json.loads(text.splitlines()[0]) for text in (requests, truth))
+        called = json.loads(ask("completions", json.dumps(request["body"])))
+        self.assertEqual(called["choices"], answer["response"]["body"]["choices"])
 
     def test_errata(self):
         """Nobody waits for the job, so the lies become final."""
