@@ -9,7 +9,10 @@ import (
 	"time"
 )
 
-const maxBatches = 1000 // that have not ended
+const (
+	maxBatches   = 1000 // that have not ended
+	statementKey = "sheaf_statement"
+)
 
 // The statuses of a batch that has not ended.
 const (
@@ -64,6 +67,7 @@ func (s *server) createBatch(_ http.ResponseWriter, r *http.Request) (any, error
 	if err := json.Unmarshal(text, &b.order); err != nil {
 		return nil, invalid("the body is not a valid batch: %v", err)
 	}
+	delete(b.Metadata, statementKey) // a retry may copy an earlier batch's metadata
 	s.inputs.Lock()
 	defer s.inputs.Unlock()
 	_, err = s.files.get(b.InputFileID)

@@ -74,7 +74,7 @@ func (s *server) runBatch(ctx, wanted context.Context, b batch) error {
 		if j.statement != "" {
 			metadata := map[string]string{} // readers share the old map
 			maps.Copy(metadata, b.Metadata)
-			metadata["sheaf_statement"] = j.statement
+			metadata[statementKey] = j.statement
 			b.Metadata = metadata
 		}
 		switch now := time.Now().Unix(); {

@@ -113,6 +113,13 @@ func TestBadRequestsAreRefusedByName(t *testing.T) {
 	s.expect(t, s.post("completions", `{"model": "b"}`), 429, "too many calls")
 }
 
+func TestABatchCannotBringItsOwnStatement(t *testing.T) {
+	s := mustOpen(t, t.TempDir())
+	file, _ := s.newBatch(t, "x")
+	order := fmt.Sprintf(`{"input_file_id": %q, "endpoint": "/v1/completions", "metadata": {"a": "b", "sheaf_statement": "checked"}}`, file)
+	s.expect(t, s.post("batches", order), 200, `"metadata":{"a":"b"}`)
+}
+
 func TestPagesFollowADeletedFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := mustOpen(t, t.TempDir())
