@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"time"
 
 	"github.com/sheafgrid/sheaf/addons/tables"
 	"github.com/sheafgrid/sheaf/cmd/sheaf/cli"
@@ -81,7 +82,7 @@ func (s *server) plan(ctx context.Context, j *job, remarks io.Writer) (*publishe
 }
 
 // run gets a job's checked results, and continues an earlier run of the same name. If wanted ends, it cancels the job, and
-// gets the results so far. If ctx ends, it leaves the job for a later run.
+// gets the results so far. If ctx ends, it leaves a batch's job for a later run.
 func (s *server) run(ctx, wanted context.Context, j *job) (err error) {
 	if j.session == nil {
 		err = s.runHere(ctx, wanted, j)
@@ -127,6 +128,11 @@ func (s *server) runOnCluster(ctx, wanted context.Context, j *job) error {
 	_, err = j.session.Await(wanted, id, nil)
 	if wanted.Err() != nil && ctx.Err() == nil {
 		err = j.session.Cancel(ctx, id)
+	}
+	if ctx.Err() != nil && j.session == s.forCalls { // no later run wants these answers
+		briefly, stop := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		defer stop()
+		return cmp.Or(j.session.Cancel(briefly, id), ctx.Err())
 	}
 	if err != nil {
 		return err
