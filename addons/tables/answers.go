@@ -78,6 +78,10 @@ func (p *Printer) writeLabelled(t table.Table, read answerReader) error {
 		}
 		names = append(names, name)
 	}
+	answers, err := read(&t.Rows[0]) // a failed download must not empty an earlier file
+	if err != nil {
+		return err
+	}
 	failed := 0
 	err = p.writeCSV(names, func(w io.Writer) (n int, _ error) {
 		out := bufio.NewWriter(w) // Flush reports its errors
@@ -86,10 +90,9 @@ func (p *Printer) writeLabelled(t table.Table, read answerReader) error {
 		}
 		_, _ = out.WriteString(table.CSVLine(slices.Clone(names)))
 		perTask := int(spec.Split.Lines.PerTask)
-		var answers []byte
 		for row, err := range source.rows {
 			from := &t.Rows[min(n/perTask, len(t.Rows)-1)]
-			if err == nil && n%perTask == 0 {
+			if err == nil && n > 0 && n%perTask == 0 {
 				answers, err = read(from)
 			}
 			if err != nil {
