@@ -28,4 +28,6 @@ func (t Table) AnswersRequests() bool {
 
 // Labels reports whether the job's requests come from the rows of a file, which stays with the publisher. The job's
 // Columns are then the fields of the answers, and its Seed is the file's fingerprint.
-func (t Table) Labels() bool { return t.AnswersRequests() && len(t.Rows[0].Spec.Columns) > 0 }
+func (t Table) Labels() bool {
+	return t.AnswersRequests() && len(t.Rows[0].Spec.Columns) > 0 && t.Rows[0].Spec.Seed != 0
+}

@@ -267,7 +267,7 @@ func (c *fetchCommand) showJob(a *app, r fetchReport) {
 			a.Say("Fetch into the same directory again later to replace the provisional results with final results.")
 		}
 	}
-	if lines := m.Spec.Split.Lines; lines != nil && lines.Path == table.RequestsPath && m.Spec.Columns != nil {
+	if lines := m.Spec.Split.Lines; lines != nil && lines.Path == table.RequestsPath && m.Spec.Columns != nil && m.Spec.Seed != 0 {
 		a.Say("Get your rows with their answers with: sheaf job table %s --csv FILE", terminal.ShellWord(c.Out))
 	} else if r.Table != "" {
 		a.Say("Table:        %s", r.Table)
