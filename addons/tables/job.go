@@ -28,7 +28,7 @@ type JobFlags struct {
 	Stdin     string      `help:"For a program: a file that it reads as standard input." placeholder:"FILE" rare:""`
 
 	InputColumn []string `help:"For a program: a column of --table that names an input file for each task, which finds it at /in/PATH. Can be repeated." sep:"none" placeholder:"COLUMN[=PATH]" rare:""`
-	Model       []string `help:"A model from the Hugging Face Hub that the job needs. Tasks find it by name, offline. Can be repeated. For a file of requests: a GGUF file, or a repository that has one." sep:"none" placeholder:"NAME[@REVISION]" group:"Software:"`
+	Model       []string `help:"A model from the Hugging Face Hub that the job needs. Tasks find it by name, offline. Can be repeated. For a file of requests: a repository, or a GGUF file." sep:"none" placeholder:"NAME[@REVISION]" group:"Software:"`
 	promptFlags
 	cli.SetupFlags
 	cli.ScriptFlags
