@@ -57,7 +57,7 @@ func widenRow(to, from []byte) {
 		wide[2*i], wide[2*i+1] = x, byte(int8(x)>>7)
 	}
 	clear(to[2*len(from):][:2]) // the rest of an odd step
-	crossRow((len(from)+1)/2, &to[0])
+	crossRow((len(from)+1)/2, (*[rowSumAt + 4]byte)(to))
 }
 
 func widenPanel(steps int, panel, b *byte, stride int) {
@@ -69,7 +69,7 @@ func widenPanel(steps int, panel, b *byte, stride int) {
 const rowSumAt = maxSteps * 8
 
 //go:noescape
-func crossRow(steps int, row *byte)
+func crossRow(steps int, row *[rowSumAt + 4]byte)
 
 //go:noescape
 func crossPanel(steps int, panel *byte)

@@ -166,6 +166,7 @@ def run(files, bodies, tensors="64MiB", interrupt_after=0):
             command += [f"--checkpoint={folder}/state"]
             interrupt(command, Path(folder, "state"), interrupt_after)
         done = subprocess.run(command, capture_output=True, text=True, check=False)
+        done.stderr += json.loads(done.stdout).get("stderr", "")
         answers = outputs / "answers.jsonl"
         lines = answers.read_bytes().splitlines() if answers.exists() else []
         return done, [json.loads(line)["response"]["body"] for line in lines]
