@@ -74,7 +74,7 @@ func TestAnswersAreAsTheAPISays(t *testing.T) {
 		timeout := protocol.Report{Attempt: stopped.ID, Failure: protocol.FailureWall, Log: &task.Log{Stdout: "stage 1"}}
 		hosts[0].Do(protocol.PurposeExchange, protocol.Exchange{Facts: hosts[0].Facts, Reports: []protocol.Report{timeout}})
 
-		refused := map[string]string{"/v1/disputes/{attempt}": "no referee asks"}
+		refused := map[string]string{"/v1/disputes/{attempt}": "no referee asks", "/v1/jobs/{job}/levels/{level}/tasks/{index}/rivals": "the job runs no model"}
 		elsewhere := map[string]string{"/v1/storage": "of a node with a disk"}
 		checked := 0
 		for path, methods := range d.Paths {
