@@ -7,18 +7,19 @@ import sys
 import tarfile
 import tempfile
 from pathlib import Path
+from typing import Any
 
 name, commit = sys.argv[1:3]
 start, end = map(int, sys.argv[3:5])
 HEADER, PIECE, UPSTREAM = Path("/tmp/header"), Path("piece"), Path("/tmp/upstream")
 
 
-def unpack(member, _):
+def unpack(member: tarfile.TarInfo, _: str) -> tarfile.TarInfo | None:
     path = member.name.partition("/vendor/llama.cpp/")[2]
     return member.replace(name=path) if member.isfile() and path.endswith(".py") else None
 
 
-def write_piece(writer, **_):
+def write_piece(writer: Any, **_: object) -> None:
     """Replaces write_tensors_to_file. Tensors are lazy, so those outside the piece cost nothing."""
     writer.write_ti_data_to_file()
     writer.write_padding(writer.fout[0], writer.fout[0].tell())
