@@ -112,9 +112,11 @@ class Liar(unittest.TestCase):
         """A small job is computed twice, so the liar's answers meet honest ones."""
         self.write_job(requests=8, chunksize=4)
         self.liar()
-        watch = self.start("watch", "job", "submit", "job.yaml", "--watch")
-        self.wait_until(lambda: "Computed task" in self.log("liar"))
         self.volunteer("card", settings=CARD)
+        self.wait_until(lambda: "Enrolled" in self.log("card"))
+        self.wait_until(lambda: "Ready" in self.sheaf("client", "status", "--data=card"))  # or it would use its CPU
+        watch = self.start("watch", "job", "submit", "job.yaml", "--watch")
+        self.wait_until(lambda: "Computed task" in self.log("liar") and "Computed task" in self.log("card"))
         self.volunteer("cpu")
         self.wait_until(lambda: watch.poll() is not None)
         self.assertEqual(watch.returncode, 0, self.log("watch"))
