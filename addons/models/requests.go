@@ -98,7 +98,7 @@ func checkDownload(ctx context.Context, local string) error {
 	defer f.Close()
 	start, _ := bufio.NewReader(f).Peek(32) // the planner reports an unreadable file
 	if bytes.HasPrefix(bytes.TrimSpace(start), []byte("<")) || bytes.HasPrefix(start, []byte("version https://git-lfs")) {
-		return errors.New("it is a web page or a Git LFS pointer, and not the model itself; name the repository instead, as OWNER/NAME")
+		return errors.New("it is a web page or a Git LFS pointer, and not a GGUF model; name the repository instead, as OWNER/NAME")
 	}
 	return nil
 }
